@@ -230,3 +230,11 @@ def test_file_from_any_editor_gets_the_same_explanation(encoding, tmp_path):
     expected = explained(tmp_path, "election", report)
     (tmp_path / "election.py").write_bytes(code.replace("\n", "\r\n").encode(encoding))
     assert explained(tmp_path, "election", check(STEPS["election"], tmp_path / "election.py", 0)) == expected
+
+
+@pytest.mark.parametrize("encoding", ["cp1252", "utf-16-le"])
+def test_code_in_another_encoding_is_explained_by_its_encoding(encoding, tmp_path):
+    (tmp_path / "election.py").write_bytes("größe = 1\n".encode(encoding))
+    assert "is not in UTF-8" in str(
+        explained(tmp_path, "election", check(STEPS["election"], tmp_path / "election.py", 0))
+    )

@@ -165,6 +165,21 @@ def test_new_installation_adds_the_tools_again(tree_set_up):
     assert "Adding the tools" in make(tree_set_up, "test", "PYTHON=./pretend").stderr
 
 
+@pytest.mark.parametrize("folder", ["", ".", ".ci"])
+def test_setup_refuses_to_replace_a_folder_that_is_no_virtual_environment(tree, folder):
+    done = make(tree, "start", f"VENV={folder}", "PYTHON=./pretend")
+    assert (done.returncode, "is no virtual environment" in done.stderr) == (2, True)
+
+
+def test_python_may_be_given_below_the_home_directory(tree):
+    assert "Setting up" in make(tree, "start", "PYTHON=~/pretend", HOME=str(tree)).stderr
+
+
+def test_program_that_is_missing_in_the_environment_is_named_with_a_remedy(tree_set_up):
+    (tree_set_up / ".venv/bin/tf-raft").unlink()
+    assert own_lines(make(tree_set_up, "start"))[0].endswith(f"is missing: delete {tree_set_up}/.venv, and try again")
+
+
 def test_dry_run_installs_nothing(tree):
     done = make(tree, "-n", "start")
     assert (done.returncode, done.stderr, (tree / ".venv").exists()) == (0, "", False)

@@ -35,11 +35,15 @@ def test_released_server_is_not_too_old_before():
 
 @pytest.mark.parametrize(("version", "count"), [(0, 1), (6, 1), (7, 0)])
 def test_cluster_version_that_allows_no_writes_is_reported(version, count):
-    assert len(found(old_cluster_version, node("n1", version, commit_index=5), released("n2"))) == count
+    assert len(found(old_cluster_version, node("n1", version, 7, commit_index=5), released("n2"))) == count
 
 
 def test_cluster_that_is_being_founded_has_no_old_version():
-    assert found(old_cluster_version, node("n1", 0, commit_index=0)) == []
+    assert found(old_cluster_version, node("n1", 0, 7, commit_index=0)) == []
+
+
+def test_cluster_of_old_servers_alone_still_takes_writes():
+    assert found(old_cluster_version, node("n1", 3, commit_index=5)) == []
 
 
 def test_server_that_holds_the_cluster_back_is_named():

@@ -2,6 +2,7 @@
 
 import asyncio
 import itertools
+import re
 import shutil
 import signal
 import subprocess
@@ -261,6 +262,13 @@ def test_mixed_cluster_reads_with_an_old_or_a_new_leader_and_writes_if_its_versi
             assert cluster.ask("n2", "LPUSH", leader, "a") == 1, leader
         else:  # If n3 was slow to tell its version, the refusal says "start n3" until it is asked again.
             eventually(lambda: cluster.ask("n2", "SET", "a", "new") == NO_WRITES + "upgrade n3", f"{leader} to refuse")
+
+
+@with_older_cluster_version
+def test_status_is_degraded_while_writes_pause_and_allows_the_next_restart(site, old):
+    Cluster(site, old).replace("n1", None)
+    line = r"(?m)^degraded .* can lose 1 node · writes pause"
+    eventually(lambda: re.search(line, site.tf_raft("status", at="n1").stdout), "the status to name the pause")
 
 
 @with_older_cluster_version

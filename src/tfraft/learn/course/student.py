@@ -284,6 +284,10 @@ class Student:
             case _TooManyLines():
                 facts = f"{what} has run {MAX_LINES:,} lines and has not ended: is this loop endless?"
                 return Mistake(ENDS, facts, self._ran[-1])
+            case SyntaxError() | ValueError() if "U+FFFD" in str(error) or "null bytes" in str(error):
+                return Mistake(
+                    IS_PYTHON, "the file is not in UTF-8: save it in that encoding", getattr(error, "lineno", None)
+                )
             case SyntaxError() if error.filename in (self._file, None):
                 return Mistake(IS_PYTHON, str(error.msg), error.lineno)
             case WrongUse():

@@ -1,11 +1,12 @@
 """ClusterStatus: the state of a cluster as reported by its servers."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Final
 
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.support.record import record
+from tfraft.version import OLDEST_LIVE_VERSION
 
 _RECENT_S: Final = 2.0
 _CONTACT_HEARTBEATS: Final = 5
@@ -105,6 +106,12 @@ def shortages_among(statuses: Iterable[NodeStatus], leader: NodeStatus) -> dict[
 def cluster_version_of(statuses: Iterable[NodeStatus]) -> int:
     """The highest cluster version that a node reports; 0 if none does."""
     return max((status.cluster_version for status in statuses), default=0)
+
+
+def writes_pause(statuses: Collection[NodeStatus]) -> bool:
+    """Whether an upgrade has begun, and the cluster version is still too old for writes."""
+    has_begun = any(status.commit_index and status.accepted_version >= OLDEST_LIVE_VERSION for status in statuses)
+    return has_begun and cluster_version_of(statuses) < OLDEST_LIVE_VERSION
 
 
 def describe_version(status: NodeStatus) -> str:

@@ -55,6 +55,7 @@ class ProgressDisplay:
         if self._bar is None:
             self._bar = _new_bar(total)
             self._bar.start()
+            self._bar.console.show_cursor()  # If a signal ended the process, the cursor would stay hidden.
         self._bar.update(self._bar.task_ids[0], description=text, completed=done, refresh=True)
 
 

@@ -7,7 +7,7 @@ supports the cluster versions up to some number.
 from collections.abc import Iterator
 
 from tfraft.core.configuration import ServerId
-from tfraft.server.health.cluster_status import cluster_version_of, describe_version
+from tfraft.server.health.cluster_status import cluster_version_of, describe_version, writes_pause
 from tfraft.tools.doctor.diagnosis import Diagnosis, Severity
 from tfraft.tools.doctor.facts import Facts
 from tfraft.tools.doctor.formatting import join_names, with_verb
@@ -35,8 +35,7 @@ def too_old(facts: Facts) -> Iterator[Diagnosis]:
 def old_cluster_version(facts: Facts) -> Iterator[Diagnosis]:
     """The cluster version is so old that the servers of this release refuse all writes."""
     statuses = facts.cluster.statuses
-    has_store = any(status.newest_version and status.commit_index for status in statuses.values())
-    if has_store and cluster_version_of(statuses.values()) < OLDEST_LIVE_VERSION:
+    if writes_pause(statuses.values()):
         yield Diagnosis(
             "old-cluster-version",
             Severity.CRITICAL,

@@ -74,10 +74,8 @@ def open_source(path: str) -> Iterator[InputFile]:
             file = _copy(_unpacked(file, name), stack)
             is_from_pipe = False
         start = _start(file, 512)
-        if start.startswith(UTF16_MARKS) and _size_of(file) % 2:
-            raise DataError(f"{name} is cut off: it ends within a character of UTF-16")
         if start.startswith((codecs.BOM_UTF8, *UTF16_MARKS)):
-            file = _copy(_in_utf8(_pieces(file, name)), stack)
+            file = _copy(_in_utf8(_pieces(file, name), name), stack)
         for kind, (position, signature) in _PACKED.items():
             if start.startswith(signature, position) and not start.startswith((b"*", b"REDIS", b"VALKEY")):
                 raise DataError(f"{name} is {kind}: unpack it first")
@@ -135,11 +133,14 @@ def _unpacked(file: IO[bytes], name: str) -> Iterator[bytes]:
         raise DataError(f"{name} is cut off or damaged: {error}") from None
 
 
-def _in_utf8(pieces: Iterable[bytes]) -> Iterator[bytes]:
+def _in_utf8(pieces: Iterable[bytes], name: str) -> Iterator[bytes]:
     text = Utf8Stream()
-    for piece in pieces:
-        yield text.feed(piece, is_end=False)
-    yield text.feed(b"", is_end=True)
+    try:
+        for piece in pieces:
+            yield text.feed(piece, is_end=False)
+        yield text.feed(b"", is_end=True)
+    except SettingError as error:
+        raise DataError(f"{name}: {error}") from None
 
 
 def _start(file: IO[bytes], size_bytes: int) -> bytes:

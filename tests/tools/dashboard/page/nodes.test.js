@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { timerOf } from "../../../src/tfraft/tools/dashboard/static/model/world.js";
-import { partInElection, remarkOn, roleOf, describeNode } from "../../../src/tfraft/tools/dashboard/static/text/nodes.js";
+import {
+  partInElection,
+  remarkOn,
+  roleOf,
+  describeNode,
+} from "../../../src/tfraft/tools/dashboard/static/text/nodes.js";
 import { nodeIn, quorumStateOf } from "../../../src/tfraft/tools/dashboard/static/view/scene.js";
 import { election, historyOf } from "./examples.js";
 

@@ -1,6 +1,6 @@
 """Checks the file of a student: the scenes of the step, then random clusters. Explains the first failure.
 
-`__init__.py` defines scene.
+The package `course` defines scene.
 """
 
 import re

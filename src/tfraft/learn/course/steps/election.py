@@ -1,7 +1,7 @@
 """Step 1, election: what a student's server must do when it times out, is asked for its vote, and gets votes.
 
-The file has the step's rules, the cluster that checks them, the scenes and the hints. `__init__.py` defines scene, and
-`guarantees.py` has `violates` and `suspects`.
+The file has the step's rules, the cluster that checks them, the scenes and the hints. The package `course` defines
+scene, and `guarantees.py` has `violates` and `suspects`.
 """
 
 from collections.abc import Collection

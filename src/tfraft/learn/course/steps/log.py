@@ -1,7 +1,7 @@
 """Step 2, the log: how a student's followers store entries, and which of them the leader commits.
 
-The file has the step's rules, the cluster that checks them, the scenes and the hints. `__init__.py` defines scene, and
-`guarantees.py` has `violates` and `suspects`.
+The file has the step's rules, the cluster that checks them, the scenes and the hints. The package `course` defines
+scene, and `guarantees.py` has `violates` and `suspects`.
 """
 
 from collections.abc import Iterator

@@ -1,6 +1,6 @@
 """Runs a student's code on a small cluster, in scripted scenes and in random runs. Also shrinks a failing run.
 
-A mistake is a broken rule, and its harm is what then happens to the cluster. `__init__.py` defines scene.
+A mistake is a broken rule, and its harm is what then happens to the cluster. The package `course` defines scene.
 """
 
 import random

@@ -1,7 +1,7 @@
 """Step 4, snapshots: how a student's servers compact their logs, and install the snapshot of a leader.
 
-The file has the step's rules, the cluster that checks them, the scenes and the hints. `__init__.py` defines scene, and
-`guarantees.py` has `violates` and `suspects`.
+The file has the step's rules, the cluster that checks them, the scenes and the hints. The package `course` defines
+scene, and `guarantees.py` has `violates` and `suspects`.
 """
 
 import random
