@@ -10,7 +10,6 @@ import os
 from collections.abc import Callable
 from copy import deepcopy
 from enum import StrEnum
-from itertools import count
 from pathlib import Path
 
 from tfraft.adapters.state.log_files import PLENTY_BYTES, LogFiles
@@ -143,7 +142,7 @@ class VirtualFiles(LogFiles):
         self._renamings: list[NameChange] = []
         self._open: dict[int, Inode] = {}
         self._positions: dict[int, int] = {}
-        self._descriptors = count(1000)
+        self._next_descriptor = 1000
         self._locked: set[Path] = set()
 
     def contents(self) -> dict[Path, bytes]:
@@ -330,7 +329,8 @@ class VirtualFiles(LogFiles):
         self._step(operation, inode.sync, is_sync=True)
 
     def _descriptor(self, inode: Inode) -> int:
-        file = next(self._descriptors)
+        file = self._next_descriptor
+        self._next_descriptor += 1
         self._open[file] = inode
         self._positions[file] = 0
         return file
