@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { faultActions } from "../../../src/tfraft/tools/dashboard/static/server/actions.js";
+import { faultActions } from "../../../../src/tfraft/tools/dashboard/static/server/actions.js";
 
 const ALL = ["n1", "n2", "n3"];
 const SITUATION = { quorumState: { voters: ALL, old_voters: [], running: ALL, network: {} }, leader: "n1", node: "n2" };

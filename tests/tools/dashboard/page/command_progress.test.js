@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CommandProgress } from "../../../src/tfraft/tools/dashboard/static/model/command_progress.js";
-import { RECORDED } from "../../../src/tfraft/tools/dashboard/static/model/display_time.js";
-import { History } from "../../../src/tfraft/tools/dashboard/static/model/history.js";
+import { CommandProgress } from "../../../../src/tfraft/tools/dashboard/static/model/command_progress.js";
+import { RECORDED } from "../../../../src/tfraft/tools/dashboard/static/model/display_time.js";
+import { History } from "../../../../src/tfraft/tools/dashboard/static/model/history.js";
 
 /** `node` has `count` entries of `term` from `from` on, which all look the same, and has applied up to `commit`. */
 const has = (node, from, term, count, commit, role = "leader") => ({
@@ -75,4 +75,9 @@ test("the answer to a read waits until the picture has reached it", () => {
     mayShow.map(({ mayShowAnswer }) => mayShowAnswer),
     [false, true],
   );
+});
+
+test("the nodes that store a write are in the order of their names", () => {
+  const progress = progressAfter([has("n10", 1, 1, 1, 0), has("n2", 1, 1, 1, 0, "follower"), made(1, 1)]);
+  assert.deepEqual(progress.holders, ["n2", "n10"]);
 });

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LIVE } from "../../../src/tfraft/tools/dashboard/static/model/display_time.js";
-import { inTransitAt } from "../../../src/tfraft/tools/dashboard/static/model/messages.js";
-import { Player } from "../../../src/tfraft/tools/dashboard/static/model/player.js";
+import { LIVE } from "../../../../src/tfraft/tools/dashboard/static/model/display_time.js";
+import { inTransitAt } from "../../../../src/tfraft/tools/dashboard/static/model/messages.js";
+import { Player } from "../../../../src/tfraft/tools/dashboard/static/model/player.js";
 import { election, historyOf, sent } from "./examples.js";
 
 const timeOf = (history, action) => history.moments.find(({ event }) => event.action === action).at;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { messagesIn } from "../../../src/tfraft/tools/dashboard/static/view/messages.js";
+import { messagesIn } from "../../../../src/tfraft/tools/dashboard/static/view/messages.js";
 import { historyOf, sent } from "./examples.js";
 
 /** How a vote request is drawn if the trace has no arrival for it, 0.9 s after it has left. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describeEntry } from "../../../src/tfraft/tools/dashboard/static/text/entries.js";
+import { describeEntry } from "../../../../src/tfraft/tools/dashboard/static/text/entries.js";
 import { historyOf } from "./examples.js";
 
 const look = (node, state, terms) => ({

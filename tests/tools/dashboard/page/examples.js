@@ -1,7 +1,7 @@
 /** Small histories for the tests of the page. */
 
-import { RECORDED } from "../../../src/tfraft/tools/dashboard/static/model/display_time.js";
-import { History } from "../../../src/tfraft/tools/dashboard/static/model/history.js";
+import { RECORDED } from "../../../../src/tfraft/tools/dashboard/static/model/display_time.js";
+import { History } from "../../../../src/tfraft/tools/dashboard/static/model/history.js";
 
 export const HEADER = {
   trace: "tf-raft",

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { onTheWay, ring } from "../../../src/tfraft/tools/dashboard/static/view/ring.js";
-import { routeTo } from "../../../src/tfraft/learn/lessons/tab/guide/route.js";
+import { onTheWay, ring } from "../../../../src/tfraft/tools/dashboard/static/view/ring.js";
+import { routeTo } from "../../../../src/tfraft/learn/lessons/tab/guide/route.js";
 
 const apart = (one, other) => Math.hypot(one.x - other.x, one.y - other.y);
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { healthOf, silenceOf } from "../../../src/tfraft/tools/dashboard/static/text/health.js";
+import { healthOf, silenceOf } from "../../../../src/tfraft/tools/dashboard/static/text/health.js";
 
 const TWO_RUN = { voters: ["n1", "n2", "n3"], old_voters: [], running: ["n1", "n2"], network: {} };
 const NOW = { leader: "n1", healthy: false, sentence: "degraded · quorum 2 of 3 · can lose 0 nodes" };

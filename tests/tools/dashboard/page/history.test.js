@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LIVE } from "../../../src/tfraft/tools/dashboard/static/model/display_time.js";
-import { NOTHING, after, entryAt, leaderOf } from "../../../src/tfraft/tools/dashboard/static/model/world.js";
-import { stateOf } from "../../../src/tfraft/tools/dashboard/static/view/logs.js";
+import { LIVE } from "../../../../src/tfraft/tools/dashboard/static/model/display_time.js";
+import { NOTHING, after, entryAt, leaderOf } from "../../../../src/tfraft/tools/dashboard/static/model/world.js";
+import { stateOf } from "../../../../src/tfraft/tools/dashboard/static/view/logs.js";
 import { election, historyOf, sent } from "./examples.js";
 
 const append = (t, node, from, terms) => ({

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MessageTracker, inTransitAt } from "../../../src/tfraft/tools/dashboard/static/model/messages.js";
-import { labelOf } from "../../../src/tfraft/tools/dashboard/static/text/messages.js";
+import { MessageTracker, inTransitAt } from "../../../../src/tfraft/tools/dashboard/static/model/messages.js";
+import { labelOf } from "../../../../src/tfraft/tools/dashboard/static/text/messages.js";
 
 const onItsWay = { kind: "AppendEntries", from: "s1", to: "s2", sent: { at: 0 }, arrived: null, routine: false };
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { timerOf } from "../../../src/tfraft/tools/dashboard/static/model/world.js";
+import { timerOf } from "../../../../src/tfraft/tools/dashboard/static/model/world.js";
 import {
   partInElection,
   remarkOn,
   roleOf,
   describeNode,
-} from "../../../src/tfraft/tools/dashboard/static/text/nodes.js";
-import { nodeIn, quorumStateOf } from "../../../src/tfraft/tools/dashboard/static/view/scene.js";
+} from "../../../../src/tfraft/tools/dashboard/static/text/nodes.js";
+import { nodeIn, quorumStateOf } from "../../../../src/tfraft/tools/dashboard/static/view/scene.js";
 import { election, historyOf } from "./examples.js";
 
 const PAUSE = { t: 1, node: "n2", action: "Pause", state: { paused: true }, text: "n2 is held up" };

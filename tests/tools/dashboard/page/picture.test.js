@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";
-import { LIVE } from "../../../src/tfraft/tools/dashboard/static/model/display_time.js";
-import { inTransitAt } from "../../../src/tfraft/tools/dashboard/static/model/messages.js";
-import { RecordedSession } from "../../../src/tfraft/tools/dashboard/static/model/session.js";
+import { LIVE } from "../../../../src/tfraft/tools/dashboard/static/model/display_time.js";
+import { inTransitAt } from "../../../../src/tfraft/tools/dashboard/static/model/messages.js";
+import { RecordedSession } from "../../../../src/tfraft/tools/dashboard/static/model/session.js";
 import { election, historyOf, sent } from "./examples.js";
 import { PictureOracle } from "./picture_oracle.js";
 
-const STORIES = new URL("../../../src/tfraft/tools/dashboard/static/stories/", import.meta.url);
+const STORIES = new URL("../../../../src/tfraft/tools/dashboard/static/stories/", import.meta.url);
 const FRAME_S = 1 / 30;
 
 /** The faults of the picture if `history` is played from its beginning at this speed. */

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Player } from "../../../src/tfraft/tools/dashboard/static/model/player.js";
-import { NOTHING, after } from "../../../src/tfraft/tools/dashboard/static/model/world.js";
-import { healthOf } from "../../../src/tfraft/tools/dashboard/static/text/health.js";
-import { remarkOn } from "../../../src/tfraft/tools/dashboard/static/text/nodes.js";
+import { Player } from "../../../../src/tfraft/tools/dashboard/static/model/player.js";
+import { NOTHING, after } from "../../../../src/tfraft/tools/dashboard/static/model/world.js";
+import { healthOf } from "../../../../src/tfraft/tools/dashboard/static/text/health.js";
+import { remarkOn } from "../../../../src/tfraft/tools/dashboard/static/text/nodes.js";
 import { election, historyOf, sent } from "./examples.js";
 
 const BEATS = Array.from({ length: 50 }, (_, row) =>

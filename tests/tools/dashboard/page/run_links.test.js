@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fileOf, hashOf, linkIn } from "../../../src/tfraft/tools/dashboard/static/server/run_links.js";
+import { fileOf, hashOf, linkIn } from "../../../../src/tfraft/tools/dashboard/static/server/run_links.js";
 
 test("a link names a story as readers write it, and a position", () => {
   const link = { kind: "story", name: "figure_3_7", minutes: "", at: 12.5 };

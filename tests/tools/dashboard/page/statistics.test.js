@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CommitRate, Lag, caughtUp } from "../../../src/tfraft/tools/dashboard/static/model/statistics.js";
-import { CHARTS } from "../../../src/tfraft/tools/dashboard/static/view/chart_definitions.js";
+import { CommitRate, Lag, caughtUp } from "../../../../src/tfraft/tools/dashboard/static/model/statistics.js";
+import { CHARTS } from "../../../../src/tfraft/tools/dashboard/static/view/chart_definitions.js";
 
 /** A status in which the nodes have these metrics, without their prefix. */
 const statusOf = (leader, nodes) => ({

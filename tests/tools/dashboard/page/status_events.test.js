@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StatusEvents } from "../../../src/tfraft/tools/dashboard/static/server/status_events.js";
+import { StatusEvents } from "../../../../src/tfraft/tools/dashboard/static/server/status_events.js";
 import { historyOf } from "./examples.js";
 
 const VOTERS = { n1: "", n2: "" };

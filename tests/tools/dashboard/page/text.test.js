@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bestReach, hasQuorum } from "../../../src/tfraft/tools/dashboard/static/model/quorum.js";
-import { RoundTrips, percentile } from "../../../src/tfraft/tools/dashboard/static/model/statistics.js";
-import { TraceError, readTrace } from "../../../src/tfraft/tools/dashboard/static/model/trace.js";
-import { Refused } from "../../../src/tfraft/tools/dashboard/static/server/api.js";
+import { bestReach, hasQuorum } from "../../../../src/tfraft/tools/dashboard/static/model/quorum.js";
+import { RoundTrips, percentile } from "../../../../src/tfraft/tools/dashboard/static/model/statistics.js";
+import { TraceError, readTrace } from "../../../../src/tfraft/tools/dashboard/static/model/trace.js";
+import { Refused } from "../../../../src/tfraft/tools/dashboard/static/server/api.js";
 import {
   CONSEQUENCES,
   describePartition,
   faultConsequence,
-} from "../../../src/tfraft/tools/dashboard/static/text/consequences.js";
-import { howToJoin } from "../../../src/tfraft/tools/dashboard/static/view/cluster_actions.js";
-import { nodeAt, ring, sides } from "../../../src/tfraft/tools/dashboard/static/view/ring.js";
-import { sectionsIn } from "../../../src/tfraft/tools/dashboard/static/view/why.js";
+} from "../../../../src/tfraft/tools/dashboard/static/text/consequences.js";
+import { howToJoin } from "../../../../src/tfraft/tools/dashboard/static/view/cluster_actions.js";
+import { nodeAt, ring, sides } from "../../../../src/tfraft/tools/dashboard/static/view/ring.js";
+import { sectionsIn } from "../../../../src/tfraft/tools/dashboard/static/view/why.js";
 import { HEADER } from "./examples.js";
 
 const THREE = { voters: ["n1", "n2", "n3"], old_voters: [], running: ["n1", "n2", "n3"], network: {} };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LIVE } from "../../../src/tfraft/tools/dashboard/static/model/display_time.js";
+import { LIVE } from "../../../../src/tfraft/tools/dashboard/static/model/display_time.js";
 import { election, historyOf, sent } from "./examples.js";
 
 const retry = (row) =>

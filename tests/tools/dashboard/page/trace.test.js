@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readTrace } from "../../../src/tfraft/tools/dashboard/static/model/trace.js";
+import { readTrace } from "../../../../src/tfraft/tools/dashboard/static/model/trace.js";
 import { HEADER } from "./examples.js";
 
 const step = (fields) => ({ t: 0, action: "Look", node: "n1", ...fields });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { commandOf, hasSeveralLines, split } from "../../../src/tfraft/tools/dashboard/static/model/words.js";
+import { commandOf, hasSeveralLines, split } from "../../../../src/tfraft/tools/dashboard/static/model/words.js";
 
 function resultOf(line) {
   try {
@@ -12,7 +12,7 @@ function resultOf(line) {
 }
 
 test("a line is read as at the prompt", () => {
-  const cases = JSON.parse(readFileSync(new URL("../../cli/prompt/lines.json", import.meta.url), "utf-8"));
+  const cases = JSON.parse(readFileSync(new URL("../../../cli/prompt/lines.json", import.meta.url), "utf-8"));
   for (const expected of cases) assert.deepEqual(resultOf(expected.line), expected);
 });
 
@@ -31,7 +31,7 @@ test("HSET takes pairs with colons, as at the prompt", () => {
 });
 
 test("an ambiguous line is refused with the same lines to type as at the prompt, which are accepted", () => {
-  const cases = JSON.parse(readFileSync(new URL("../../cli/prompt/ambiguous_lines.json", import.meta.url), "utf-8"));
+  const cases = JSON.parse(readFileSync(new URL("../../../cli/prompt/ambiguous_lines.json", import.meta.url), "utf-8"));
   for (const [line, choices] of Object.entries(cases)) {
     assert.throws(
       () => commandOf(split(line)),

@@ -9,6 +9,7 @@
  * @typedef {{index: number, term: number}} Position  The term is 0 if no log that the page has shows it.
  */
 
+import { byName } from "../text/format.js";
 import { entryAt, leaderOf } from "./world.js";
 
 /** The state of one command in the picture. */
@@ -50,7 +51,10 @@ export class CommandProgress {
     const { entry, isCommitted } = this;
     const isHolder = (/** @type {Node} */ node) =>
       entry && (has(node, entry) || (isCommitted && node.commit >= entry.index));
-    this.holders = nodes.filter(isHolder).map(({ id }) => id);
+    this.holders = nodes
+      .filter(isHolder)
+      .map(({ id }) => id)
+      .sort(byName);
 
     const isApplied = isCommitted && nodes.some(({ applied }) => applied >= (entry?.index ?? 0));
     // A leader that crashes just after its answer may never report the commit.
