@@ -3,7 +3,7 @@ rem The commands of the Makefile for Windows: .\make start, .\make test and .\ma
 setlocal
 
 rem Run each candidate: it may be too old, or only the link to the Microsoft Store that Windows calls python.exe.
-set CHECK=-c "import sys; sys.exit(sys.version_info < (3, 11))"
+set CHECK=-c "import sys; sys.exit(sys.version_info < (3, 14))"
 set CHOSEN=py -3
 if defined PYTHON set CHOSEN="%PYTHON%"
 call %CHOSEN% %CHECK% >nul 2>nul
@@ -14,7 +14,7 @@ call %CHOSEN% %CHECK% >nul 2>nul
 if %errorlevel% equ 0 goto run
 
 :missing
-echo tf-raft needs Python 3.11 to 3.15, and %CHOSEN% is older or does not run. See https://www.python.org/downloads/ >&2
+echo tf-raft needs Python 3.14 or 3.15, and %CHOSEN% is older or does not run. See https://www.python.org/downloads/ >&2
 exit /b 2
 
 :run

@@ -61,7 +61,7 @@ with_npm = if command -v npm >/dev/null; then $(MAKE) $(NPM_READY) && $(NPM)/nod
     else echo "There is no npm here: the dashboard's page is not checked." >&2; fi
 
 $(NPM_READY): .ci/targets.mk
-	@npm install --silent --no-audit --no-fund --prefix $(NPM) typescript@7.0.2 prettier@3.10.3
+	@npm install --silent --no-audit --no-fund --prefix $(NPM) typescript@7.1.2 prettier@3.10.3
 	@touch $@
 
 # --- Before a release ---
@@ -109,9 +109,8 @@ lowest: tools ## run the tests of CI with the oldest dependencies that pyproject
 
 TESTS_OF_FORKS := tests/adapters/network/test_fork.py tests/client/test_forks.py
 WITH_NEWEST := VENV=build/newest CONSTRAINTS= PYTHON=$(BIN)/python
-# These tests only notice that redis-py has new methods or arguments.
-NEW_IN_REDIS_PY := tests/client/test_redis_py.py::test_client_has_all_methods_of_redis_py \
-    tests/client/test_redis_py.py::test_methods_accept_the_arguments_of_redis_py_by_name_and_position[zrange]
+# This test only notices that redis-py has new methods.
+NEW_IN_REDIS_PY := tests/client/test_redis_py.py::test_client_has_all_methods_of_redis_py
 # These tests compare the installed packages with constraints.txt.
 TESTS_OF_PINS := $(addprefix tests/project/tooling/test_dependencies.py::,test_every_transitive_dependency_is_pinned \
     test_with_all_tools_installed_the_pins_are_the_dependencies)

@@ -37,7 +37,7 @@ class WithLedger(Version):
 class Side:
     """The servers of one version, and a process that runs `calling.py` with the same code."""
 
-    def __init__(self, servers: Version, callers: "subprocess.Popen[str]") -> None:
+    def __init__(self, servers: Version, callers: subprocess.Popen[str]) -> None:
         self._servers = servers
         self._callers = callers
 

@@ -19,7 +19,7 @@ from functools import partial
 from pathlib import Path
 from random import sample
 from time import monotonic, sleep
-from typing import Any, TypeVar
+from typing import Any
 
 from bench.loads import Figure, Load, by_h2load, by_redis_benchmark, etcd_leads, etcd_revision, redis_says
 from bench.mixed import Connect, etcd_client, redis_client
@@ -292,11 +292,11 @@ class PySyncObj(System):
     def written(self) -> int:
         return int(self._ask(self._leader(), "size"))
 
-    def _leader(self) -> "subprocess.Popen[bytes]":
+    def _leader(self) -> subprocess.Popen[bytes]:
         return next(node for node in self.processes if self._ask(node, "leads"))
 
     @staticmethod
-    def _ask(node: "subprocess.Popen[bytes]", question: str) -> Any:
+    def _ask(node: subprocess.Popen[bytes], question: str) -> Any:
         assert node.stdin is not None
         assert node.stdout is not None
         node.stdin.write(question.encode() + b"\n")
@@ -304,12 +304,11 @@ class PySyncObj(System):
         return json.loads(node.stdout.readline())
 
 
-S = TypeVar("S", bound=System)
 SYSTEMS = (TfRaft, RedisRaft, Etcd, RedisAlone, PySyncObj)
 
 
 @contextlib.contextmanager
-def running(make: Callable[[Path], S], directory: Path, sync_delay_s: float = 0.0) -> Iterator[S]:
+def running[S: System](make: Callable[[Path], S], directory: Path, sync_delay_s: float = 0.0) -> Iterator[S]:
     """Start a system with its data in this directory, and stop it at the end of the block."""
     directory.mkdir()
     system = make(directory)

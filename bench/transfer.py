@@ -37,7 +37,7 @@ class Span:
         """The duration."""
         return self.ended - self.began
 
-    def meets(self, other: "Span") -> bool:
+    def meets(self, other: Span) -> bool:
         """Whether the two operations overlap."""
         return self.began < other.ended and other.began < self.ended
 

@@ -1,5 +1,5 @@
 # From the root of the project:  docker build -f deploy/Dockerfile -t tf-raft .
-ARG PYTHON=3.13
+ARG PYTHON=3.15
 
 FROM python:${PYTHON}-slim AS build
 WORKDIR /source

@@ -25,7 +25,7 @@ async def use(addresses: str) -> None:
         print("pears:", await anywhere.get("pears"))
         try:
             await client.with_timeout(2.0).sadd("colours", "red", "green")
-        except (Unavailable, Overloaded):
+        except Unavailable, Overloaded:
             print("it was not executed, and never will be")
         except OutcomeUnknown:
             print("it may have been executed")

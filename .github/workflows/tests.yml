@@ -24,7 +24,7 @@ jobs:
       fail-fast: false
       matrix:
         system: [ubuntu-24.04, macos-15]
-        python: ["3.11", "3.14", "3.15"]
+        python: ["3.14", "3.15"]
     runs-on: ${{ matrix.system }}
     timeout-minutes: 45
     env:
@@ -54,7 +54,10 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "26"
       # Ubuntu forbids the namespaces of the sandbox for grading, whose tests would be skipped.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - if: github.event_name != 'schedule'
@@ -71,7 +74,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.14", "3.15"]
+        python: ["3.14", "3.15"]
     runs-on: windows-2025
     timeout-minutes: 60
     env:

@@ -36,7 +36,7 @@ async def run_jobs(client: AsyncClient, every_s: float, ttl_s: float) -> None:
                     await asyncio.sleep(every_s - time.time() % every_s)
         except ClientClosed:  # A kind of Unavailable, but trying again is useless.
             raise
-        except (LeaseLost, OutcomeUnknown, Overloaded, Unavailable):
+        except LeaseLost, OutcomeUnknown, Overloaded, Unavailable:
             continue
 
 

@@ -239,7 +239,7 @@ class SnapshotWriter(Protocol):
 
         An error, also of `finish`, stops the node, unless it is `SnapshotNotWritten`."""
 
-    def finish(self, expected: Snapshot | None, on_finished: "OnSnapshot") -> None:
+    def finish(self, expected: Snapshot | None, on_finished: OnSnapshot) -> None:
         """Make the written data the latest snapshot, durably and atomically, and pass it to `on_finished`.
 
         If `expected` is given and its size or checksum differs, `on_finished` receives `CorruptSnapshot`, and the
@@ -269,7 +269,7 @@ class SnapshotStore(Protocol):
     def create(self, base: Base) -> SnapshotWriter:
         """Start writing a snapshot of the state at `base`. At most two are open: a local one, and a received one."""
 
-    def read(self, snapshot: Snapshot, offset: int, size_bytes: int, on_read: "OnRead") -> None:
+    def read(self, snapshot: Snapshot, offset: int, size_bytes: int, on_read: OnRead) -> None:
         """Pass this part of `snapshot` to `on_read`; None if it is no longer the latest one or cannot be read.
 
         Answer in the order of the calls. Otherwise a follower drops the early parts, and they must be sent again."""

@@ -58,7 +58,6 @@ asyncio.run(main())
 CONNECTED = "import tfraft; first = node().start(); client = tfraft.connect(ADDRESS, timeout_s=WAIT)"
 
 
-@pytest.mark.skipif((3, 12) <= sys.version_info < (3, 12, 3), reason="this Python starts no thread then")
 @pytest.mark.parametrize(
     ("early", "late"),
     [

@@ -88,6 +88,10 @@ LEFT_OUT = {
     "move",  # Needs another database.
     "unwatch",  # A transaction watches its own keys.
     # The store does not have these commands.
+    *("saddex", "sexpire", "sexpireat", "sexpiretime", "spersist", "sttl"),
+    *("spexpire", "spexpireat", "spexpiretime", "spttl"),
+    *("bzmove", "zmove", "zmovemember"),
+    "bitrangeintarray",
     "blmovem",
     "digest",
     "digest_local",

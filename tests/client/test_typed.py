@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from tfraft.client.conversion import result_in, words_of
-from tfraft.client.request import Blocking, Request, T, command
+from tfraft.client.request import Blocking, Request, command
 from tfraft.client.typed.commands import Commands
 from tfraft.errors import CommandError
 from tfraft.store import Store, codec
@@ -19,7 +19,7 @@ class LocalCommands(Commands, Blocking):
     def __init__(self) -> None:
         self._store = Store()
 
-    def send(self, request: Request[T]) -> T:
+    def send[T](self, request: Request[T]) -> T:
         return request.read(result_in(self._store.apply(codec.encode(words_of(request.words)))))
 
 

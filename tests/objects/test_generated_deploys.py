@@ -153,7 +153,7 @@ class Deploys:
                 self.outcomes["done"] += 1
             except ResultUnknown:  # The caller has another name for an attribute, or lacks a member.
                 assert not must_pass or len({version.members for version in versions}) > 1
-            except (Refused, TypeMismatch):
+            except Refused, TypeMismatch:
                 self.outcomes["refused"] += 1
                 if must_pass:
                     raise

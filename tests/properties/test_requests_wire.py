@@ -89,7 +89,7 @@ def test_other_bytes_are_decoded_as_a_valid_request_or_refused(
     message = type(wire.write_request(data.draw(REQUESTS[kind])))
     try:
         request = wire.read_request(message.FromString(other))
-    except (DecodeError, UnfitRequest):
+    except DecodeError, UnfitRequest:
         return
     assert wire.read_request(wire.write_request(request)) == request
 

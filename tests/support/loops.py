@@ -10,21 +10,17 @@ from concurrent.futures import ThreadPoolExecutor
 from selectors import DefaultSelector
 from time import monotonic
 
-from tfraft.support.system.clocks import exact_s
-
 TURN_S = 0.0001
 """Lets timers expire in a loop that never waits."""
 STEP_S = 0.01
 """The longest single wait, and so the most that a pause of the process can add to the clock."""
-RESOLUTION_S = 1e-9
-"""asyncio runs timers early by this much. It would take that of `time.monotonic`, which is 15.6 ms on Windows."""
 
 
 class _Selector(DefaultSelector):
     def __init__(self):
         super().__init__()
         self.now = monotonic()
-        self._selected_at = exact_s()
+        self._selected_at = monotonic()
         self.skips = False
 
     def select(self, timeout=None):
@@ -32,10 +28,10 @@ class _Selector(DefaultSelector):
             events = super().select(0)
             self.now += TURN_S if events else max(timeout, TURN_S)
             return events
-        began_at, step_s = exact_s(), STEP_S if timeout is None else min(timeout, STEP_S)
+        began_at, step_s = monotonic(), STEP_S if timeout is None else min(timeout, STEP_S)
         self.now += min(began_at - self._selected_at, TURN_S)
         events = super().select(step_s)
-        self._selected_at = exact_s()
+        self._selected_at = monotonic()
         self.now += min(self._selected_at - began_at, step_s)
         return events
 
@@ -46,7 +42,6 @@ class SteadyLoop(asyncio.SelectorEventLoop):
     def __init__(self):
         self.clock = _Selector()
         super().__init__(self.clock)
-        self._clock_resolution = RESOLUTION_S
 
     def time(self):
         return self.clock.now

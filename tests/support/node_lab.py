@@ -121,7 +121,7 @@ class ManualDisk:
 class ManualWriter:
     """A snapshot that gets on when the test says so."""
 
-    def __init__(self, store: "ManualSnapshotStore", base: Base) -> None:
+    def __init__(self, store: ManualSnapshotStore, base: Base) -> None:
         self._store = store
         self.base = base
         self.pieces: list[bytes] = []
@@ -222,7 +222,7 @@ class Lab:
     snapshots: SnapshotStore | None = None
     settings: NodeSettings = field(default_factory=NodeSettings)
     config: RaftConfig = CONFIG
-    wall_clock_s: Callable[["Lab"], float] = lambda _: NOW_S
+    wall_clock_s: Callable[[Lab], float] = lambda _: NOW_S
     sent: list[tuple[str, Message]] = field(default_factory=list)
     wires: list[Wire] = field(default_factory=list)
     events: list[Event] = field(default_factory=list)
@@ -285,7 +285,7 @@ class Lab:
         """Let the election timer expire."""
         self.loop.advance(self.node.raft.deadline)
 
-    def lead(self) -> "Lab":
+    def lead(self) -> Lab:
         """Make the node the leader of term 1 with a committed no-op at index 1, and clear recorded messages and
         events."""
         self.time_out()

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from tests.support.loops import SteadyLoop, in_virtual_time
 from tfraft.core.messages import RequestVote
@@ -10,15 +10,13 @@ from tfraft.testing.recorder import DEADLINE_S, Recorder, eventually
 
 __all__ = ["DEADLINE_S", "Recorder", "eventually", "run", "run_on", "run_virtually", "vote"]
 
-T = TypeVar("T")
-
 
 def vote(term: int = 1) -> RequestVote:
     """A message of this term, for tests in which only its identity matters."""
     return RequestVote(term, "n1", 0, 0)
 
 
-def run(
+def run[T](
     story: Coroutine[Any, Any, T],
     loop_factory: Callable[[], asyncio.AbstractEventLoop] | None = None,
     limit_s: float = 2 * DEADLINE_S,
@@ -31,12 +29,12 @@ def run(
     return result
 
 
-def run_virtually(story: Coroutine[Any, Any, T], limit_s: float = 2 * DEADLINE_S) -> T:
+def run_virtually[T](story: Coroutine[Any, Any, T], limit_s: float = 2 * DEADLINE_S) -> T:
     """Like `run`, in virtual time."""
     return run(in_virtual_time(story), limit_s=limit_s)
 
 
-def run_on(runner: asyncio.Runner, story: Coroutine[Any, Any, T], limit_s: float = 2 * DEADLINE_S) -> T:
+def run_on[T](runner: asyncio.Runner, story: Coroutine[Any, Any, T], limit_s: float = 2 * DEADLINE_S) -> T:
     """Like `run`, on an event loop that several tests share. The tasks that it already has continue."""
     mishaps: list[dict[str, Any]] = []
     result = runner.run(_watched(story, limit_s, mishaps))
@@ -44,7 +42,7 @@ def run_on(runner: asyncio.Runner, story: Coroutine[Any, Any, T], limit_s: float
     return result
 
 
-async def _watched(story: Coroutine[Any, Any, T], limit_s: float, mishaps: list[dict[str, Any]]) -> T:
+async def _watched[T](story: Coroutine[Any, Any, T], limit_s: float, mishaps: list[dict[str, Any]]) -> T:
     def note(_: asyncio.AbstractEventLoop, mishap: dict[str, Any]) -> None:
         # gRPC is notified of the end of a call a moment later. If the loop of that call is closed by then, the next
         # loop is notified.

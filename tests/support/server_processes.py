@@ -39,7 +39,7 @@ CALM_ENVIRON = {"TFRAFT_ELECTION_TIMEOUT_S": "10"}
 class Server:
     """A `tf-raft serve` process. `lines` contains its standard error."""
 
-    def __init__(self, site: "Site", server_id: str, *args: str, source: Path | None = None) -> None:
+    def __init__(self, site: Site, server_id: str, *args: str, source: Path | None = None) -> None:
         self.server_id = server_id
         self.log = site.path / f"{server_id}.{len(site.servers)}.log"
         options = ["--id", server_id, "--data-dir", str(site.data(server_id)), "--listen", site.address(server_id)]

@@ -109,7 +109,7 @@ def _processes() -> Iterator[tuple[int, int]]:
                     yield int(process), int(parent)
 
 
-def _spawn(program: list[str]) -> "subprocess.Popen[bytes]":
+def _spawn(program: list[str]) -> subprocess.Popen[bytes]:
     """Start the program. A script without `#!` is run by sh, as cron and shells do. Raises OSError."""
     try:
         return subprocess.Popen(program, start_new_session=True, close_fds=False)

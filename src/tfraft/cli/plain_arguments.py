@@ -4,11 +4,9 @@ Without this, Typer would add Python types and brackets to arguments: `{NAME…}
 """
 
 from collections.abc import Callable
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from tfraft.server.config.user_paths import with_home
-
-Command = TypeVar("Command")
 
 WORDS: Final = frozenset(
     {
@@ -30,7 +28,7 @@ PATHS: Final = frozenset({"DIR", "FILE", "FILE|URL", "HISTORY", "PROGRAM", "SOUR
 """Parameters with these metavars take paths."""
 
 
-def with_plain_arguments(command: Command) -> Command:
+def with_plain_arguments[Command](command: Command) -> Command:
     """The command, with the help and the values of all arguments adapted; also those of its subcommands."""
     remaining: list[Any] = [command]
     while remaining:

@@ -1,18 +1,18 @@
 """Converts Python values to the words of a command (its name and arguments, as bytes), and RESP3 replies to values."""
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from tfraft.client.retry import WriteOutcome, verdict_of_error
 from tfraft.errors import CommandError, ResultUnknown
 
-Text: TypeAlias = str | bytes
+type Text = str | bytes
 """A key or a name; str is encoded as UTF-8."""
-Word: TypeAlias = str | bytes | int | float | memoryview
+type Word = str | bytes | int | float | memoryview
 """A value; numbers are sent as digits."""
-Several: TypeAlias = Text | Iterable[Word]
+type Several = Text | Iterable[Word]
 """One word, or several as a list: redis-py accepts f("a", "b") as well as f(["a", "b"])."""
-Pairs: TypeAlias = Mapping[Any, Word]
+type Pairs = Mapping[Any, Word]
 """A mapping from names to values. The names are `Text`, but type checkers would then reject a dict that mixes types."""
 
 SPLIT_ADVICE: Final = "If the commands need not be atomic, use pipeline(transaction=False)."

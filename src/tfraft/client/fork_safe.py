@@ -10,16 +10,16 @@ import os
 import threading
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 from weakref import WeakSet
 
 from tfraft.client.background import BackgroundLoop
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.errors import ClientClosed
 
-Connection: TypeAlias = tuple[ClusterClient, Callable[[], Coroutine[Any, Any, None]]]
+type Connection = tuple[ClusterClient, Callable[[], Coroutine[Any, Any, None]]]
 """A client, and a function that closes it with everything it uses."""
-Connect: TypeAlias = Callable[[ClusterClient | None], Coroutine[Any, Any, Connection]]
+type Connect = Callable[[ClusterClient | None], Coroutine[Any, Any, Connection]]
 """Connects to the cluster. The argument is the client of the parent, if this process was forked."""
 
 

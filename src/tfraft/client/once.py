@@ -113,7 +113,7 @@ class Once:
                     values = await self._attempt(deadline)
                     if values is not None:
                         return values
-        except (ExecutionFailed, _NeverKnown):
+        except ExecutionFailed, _NeverKnown:
             raise
         except OutcomeUnknown as error:
             if self._write is None or self._write.is_settled:

@@ -14,7 +14,7 @@ from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
 from functools import update_wrapper
 from inspect import signature
 from types import MethodType
-from typing import TYPE_CHECKING, Any, Concatenate, Final, Generic, ParamSpec, TypeVar, cast, overload
+from typing import Any, Concatenate, Final, cast, overload
 
 from tfraft.client.conversion import Text, Word
 from tfraft.errors import TfRaftError
@@ -49,16 +49,6 @@ def _normalize(name: str, parameters: Sequence[str], taken: Collection[str]) -> 
     return our_name if our_name in parameters else name
 
 
-P = ParamSpec("P")
-T = TypeVar("T")
-# The type of the strings in results: bytes, or str with `decode_responses`. Python 3.11 has no defaults for these.
-if TYPE_CHECKING:
-    import typing_extensions
-
-    String = typing_extensions.TypeVar("String", default=Any)
-else:
-    String = TypeVar("String")
-
 _PENDING: Final = object()
 _NOT_SENT: Final = (
     "the result is available after the `with` block in which the command was queued, or after execute(). To decide "
@@ -66,7 +56,7 @@ _NOT_SENT: Final = (
 )
 
 
-class Request(Generic[T]):
+class Request[T]:
     """The words of a command, and a function that converts its answer.
 
     `once` is an idempotency key: the command is executed only if no earlier write had the same one (see `once.py`)."""
@@ -83,7 +73,7 @@ class Request(Generic[T]):
         None means undecided: a signal may still interrupt the calling thread."""
 
 
-class QueuedResult(Generic[T]):
+class QueuedResult[T]:
     """The future result of a queued command. Conditions, comparisons and conversions to numbers use its `result`."""
 
     __slots__ = ("_outcome", "_reader")
@@ -137,7 +127,7 @@ class Awaiting(ABC):
     """The base of clients that send each command immediately, and whose results must be awaited."""
 
     @abstractmethod
-    async def send(self, request: Request[T]) -> T:
+    async def send[T](self, request: Request[T]) -> T:
         """The result of `request`. Raises the error, if it failed."""
 
 
@@ -145,7 +135,7 @@ class Blocking(ABC):
     """The base of clients that send each command immediately, and wait for its result."""
 
     @abstractmethod
-    def send(self, request: Request[T]) -> T:
+    def send[T](self, request: Request[T]) -> T:
         """The result of `request`. Raises the error, if it failed."""
 
 
@@ -153,11 +143,11 @@ class Queueing(ABC):
     """The base of pipelines and transactions, which queue commands to send them together."""
 
     @abstractmethod
-    def send(self, request: Request[T]) -> QueuedResult[T]:
+    def send[T](self, request: Request[T]) -> QueuedResult[T]:
         """The future result of `request`. Raises CommandError if the command is invalid."""
 
 
-class command(Generic[P, T]):
+class command[**P, T]:
     """A decorator that turns a function returning a `Request` into a method that sends it. Accepts redis-py's names."""
 
     def __init__(self, build: Callable[Concatenate[Any, P], Request[T]]) -> None:

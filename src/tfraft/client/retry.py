@@ -124,7 +124,7 @@ class RequestOutcome:
     answer: Answer = NO_ANSWER
     maybe_executed: bool = False
 
-    def after(self, answer: Answer, maybe_executed: bool) -> "RequestOutcome":
+    def after(self, answer: Answer, maybe_executed: bool) -> RequestOutcome:
         """The outcome after another answer. `maybe_executed` refers to the attempts since the previous answer."""
         earlier = self.maybe_executed or self.answer.status is AnswerStatus.TIMEOUT
         return RequestOutcome(answer, maybe_executed or earlier)

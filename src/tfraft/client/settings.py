@@ -7,7 +7,7 @@ from dataclasses import field, replace
 from typing import Any, Final, Self, cast
 
 from tfraft.client.conversion import decode_bytes
-from tfraft.client.request import Request, T
+from tfraft.client.request import Request
 from tfraft.core.requests import Consistency
 from tfraft.errors import SettingError
 from tfraft.support.record import record
@@ -43,7 +43,7 @@ class CallSettings:
         if self.max_staleness_s and self.consistency is not Consistency.STALE:
             raise SettingError(f"max_staleness_s is only for STALE reads, not for {self.consistency.name}")
 
-    def reader_of(self, request: Request[T]) -> Callable[[Any], T]:
+    def reader_of[T](self, request: Request[T]) -> Callable[[Any], T]:
         """The function that converts the answer to `request` to its result."""
         if not self.decode_responses:
             return request.read

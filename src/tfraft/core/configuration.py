@@ -4,14 +4,12 @@ import json
 from collections.abc import Callable, Collection, Container, Iterable, Mapping
 from dataclasses import replace
 from itertools import combinations, islice
-from typing import Final, TypeVar
+from typing import Final
 
 from tfraft.support.record import record
 
 ServerId = str
 Voters = tuple[tuple[ServerId, str], ...]
-T = TypeVar("T")
-Number = TypeVar("Number", int, float)
 
 MAX_NAME_BYTES: Final = 1024
 """Maximum size of an id or address. They are sent in every message, and in gRPC metadata, which is limited to 8 KiB."""
@@ -67,7 +65,7 @@ class Configuration:
         old_voters: Mapping[ServerId, str] | Iterable[ServerId] = (),
         removed: Iterable[ServerId] = (),
         incarnations: Mapping[ServerId, int] = NEVER_LOST,
-    ) -> "Configuration":
+    ) -> Configuration:
         """A configuration with these members, given as mappings from id to address, or as ids alone."""
         return cls(
             voters=sorted_members(voters),
@@ -141,52 +139,52 @@ class Configuration:
 
     # --- Changes ---
 
-    def with_server(self, server: ServerId, address: str) -> "Configuration":
+    def with_server(self, server: ServerId, address: str) -> Configuration:
         """This configuration with `server` as a voter, and no longer as a learner."""
         learners = without(self.learners, server)
         return replace(self, voters=sorted_members({**dict(self.voters), server: address}), learners=learners)
 
-    def with_learner(self, server: ServerId, address: str) -> "Configuration":
+    def with_learner(self, server: ServerId, address: str) -> Configuration:
         """This configuration with `server` as a learner."""
         return replace(self, learners=sorted_members({**dict(self.learners), server: address}))
 
-    def without_server(self, server: ServerId) -> "Configuration":
+    def without_server(self, server: ServerId) -> Configuration:
         """This configuration without `server`, a voter or learner, and with its id among the removed ones."""
         rest = replace(self, voters=without(self.voters, server), learners=without(self.learners, server))
         return rest.with_removed([server])
 
-    def with_address(self, server: ServerId, address: str) -> "Configuration":
+    def with_address(self, server: ServerId, address: str) -> Configuration:
         """This configuration with a new address for the member `server`."""
         if server in self:
             return self.with_server(server, address)
         return self.with_learner(server, address)
 
-    def without_vote(self, server: ServerId, incarnation: int) -> "Configuration":
+    def without_vote(self, server: ServerId, incarnation: int) -> Configuration:
         """This configuration with `server`, whose disk has lost its data, as a learner that waits for its vote.
 
         It now counts as a different server with the same name, and its old votes and entries no longer count (§3.8)."""
         rest = replace(self, voters=without(self.voters, server))
         return rest.with_learner(server, self.address_of(server)).with_incarnations({server: incarnation})
 
-    def with_incarnations(self, incarnations: Mapping[ServerId, int]) -> "Configuration":
+    def with_incarnations(self, incarnations: Mapping[ServerId, int]) -> Configuration:
         """This configuration with new incarnations for these servers."""
         merged = dict(self.incarnations)
         merged.update(incarnations)
         above_zero = [(server, incarnation) for server, incarnation in merged.items() if incarnation]
         return replace(self, incarnations=tuple(sorted(above_zero)))
 
-    def joint_with(self, voters: Mapping[ServerId, str]) -> "Configuration":
+    def joint_with(self, voters: Mapping[ServerId, str]) -> Configuration:
         """The joint configuration for the transition to `voters`, none of which is still a learner."""
         learners = without(self.learners, *voters)
         return replace(self, voters=sorted_members(voters), learners=learners, old_voters=self.voters)
 
-    def without_old_voters(self) -> "Configuration":
+    def without_old_voters(self) -> Configuration:
         """The configuration that follows a joint one: only the new voters (§4.3)."""
         old_ids = {voter for voter, _ in self.old_voters}
         new_ids = {voter for voter, _ in self.voters}
         return replace(self, old_voters=()).with_removed(old_ids - new_ids)
 
-    def with_removed(self, servers: Iterable[ServerId]) -> "Configuration":
+    def with_removed(self, servers: Iterable[ServerId]) -> Configuration:
         """This configuration with `servers`, which are not members, added to the removed ids."""
         removed = {*self.removed, *servers}
         incarnations = without(self.incarnations, *removed)
@@ -210,7 +208,7 @@ class Configuration:
         """Whether `servers` can both elect a leader and commit."""
         return self.can_elect(servers) and self.can_commit(servers)
 
-    def quorum_value(self, reached: Mapping[ServerId, Number]) -> Number:
+    def quorum_value[Number: (int, float)](self, reached: Mapping[ServerId, Number]) -> Number:
         """The highest number that enough voters for a commit have reached. Voters missing from `reached` count as 0.
 
         With majorities, this is the median; for an even number of voters, the lower of the two middle numbers.
@@ -272,7 +270,7 @@ class Configuration:
         return json.dumps(given, separators=(",", ":")).encode()
 
     @classmethod
-    def decode(cls, data: bytes) -> "Configuration":
+    def decode(cls, data: bytes) -> Configuration:
         """The inverse of `encode`. Raises ValueError, LookupError, TypeError or AttributeError for any other bytes."""
         parts = json.loads(data)
         given = {name: parts.get(name, {}) for name in ("learners", "old_voters", "removed", "incarnations")}
@@ -304,7 +302,7 @@ def sorted_members(members: Mapping[ServerId, str] | Iterable[ServerId]) -> tupl
     return tuple(sorted(addresses.items()))
 
 
-def without(members: tuple[tuple[ServerId, T], ...], *servers: ServerId) -> tuple[tuple[ServerId, T], ...]:
+def without[T](members: tuple[tuple[ServerId, T], ...], *servers: ServerId) -> tuple[tuple[ServerId, T], ...]:
     """All items except those of `servers`."""
     return tuple((server, value) for server, value in members if server not in servers)
 

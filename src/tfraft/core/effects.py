@@ -66,11 +66,11 @@ class Committed:
     entries: Entries
     handles: list[RequestHandle]
 
-    def first(self, count: int) -> "Committed":
+    def first(self, count: int) -> Committed:
         """The first `count` entries."""
         return Committed(self.first_index, self.entries.first(count), self.handles[:count])
 
-    def skip(self, count: int) -> "Committed":
+    def skip(self, count: int) -> Committed:
         """All entries except the first `count`."""
         return Committed(self.first_index + count, self.entries.skip(count), self.handles[count:])
 

@@ -43,17 +43,17 @@ class Entries:
 
     `terms`, `kinds` and `data` have the same length, and `terms` never decreases."""
 
-    terms: "array[int]"
+    terms: array[int]
     kinds: bytes
     data: list[bytes]
 
     @classmethod
-    def of(cls, *entries: Entry) -> "Entries":
+    def of(cls, *entries: Entry) -> Entries:
         """A sequence of `entries`."""
         return cls.from_rows(entries)
 
     @classmethod
-    def from_rows(cls, rows: Iterable[Entry]) -> "Entries":
+    def from_rows(cls, rows: Iterable[Entry]) -> Entries:
         """A sequence of `rows`."""
         rows = list(rows)
         return cls(
@@ -71,11 +71,11 @@ class Entries:
     def __getitem__(self, position: int) -> Entry:
         return Entry(self.terms[position], EntryKind(self.kinds[position]), self.data[position])
 
-    def first(self, count: int) -> "Entries":
+    def first(self, count: int) -> Entries:
         """The first `count` entries."""
         return Entries(self.terms[:count], self.kinds[:count], self.data[:count])
 
-    def skip(self, count: int) -> "Entries":
+    def skip(self, count: int) -> Entries:
         """All entries except the first `count`."""
         return Entries(self.terms[count:], self.kinds[count:], self.data[count:]) if count else self
 

@@ -35,7 +35,7 @@ def observing(observe: Callable[[Event], None] | None) -> Iterator[Callable[[Eve
         thread.join(LAST_EVENTS_S)
 
 
-def _deliver(events: "SimpleQueue[Event | None]", observe: Callable[[Event], None]) -> None:
+def _deliver(events: SimpleQueue[Event | None], observe: Callable[[Event], None]) -> None:
     while (event := events.get()) is not None:
         try:
             observe(event)

@@ -3,7 +3,7 @@
 import os
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Generic, Self, TypeVar, cast
+from typing import Any, Self, cast
 from uuid import UUID
 
 from tfraft.client.asynchronous import AsyncClient
@@ -17,8 +17,6 @@ from tfraft.errors import SettingError
 from tfraft.objects.calls import CommandChannel, RemoteBacking
 from tfraft.objects.definition import ReplicatedBase, type_of
 from tfraft.server.config.addresses import addresses_in
-
-R = TypeVar("R", bound=ReplicatedBase)
 
 
 class Replicated(ReplicatedBase):
@@ -41,7 +39,7 @@ class Replicated(ReplicatedBase):
     @classmethod
     def node(
         cls, server_id: str, members: Mapping[str, str] | str, *, data: str | os.PathLike[str], **settings: Any
-    ) -> "ObjectContext[Self]":
+    ) -> ObjectContext[Self]:
         """For `with`, `async with` or `.start()`: the object, with a server of its cluster in this process.
 
             async with Counter.node("n1", "n1=127.0.0.1:7001", data="n1") as counter:
@@ -53,7 +51,7 @@ class Replicated(ReplicatedBase):
         return ObjectContext(cls, node.clients, node)
 
     @classmethod
-    def connect(cls, addresses: str | Sequence[str] | Mapping[str, str], **options: Any) -> "ObjectContext[Self]":
+    def connect(cls, addresses: str | Sequence[str] | Mapping[str, str], **options: Any) -> ObjectContext[Self]:
         """Like `node`, but only as a client of a running cluster, whose servers have the class.
 
             async with Counter.connect("127.0.0.1:7001") as counter:
@@ -76,7 +74,7 @@ class Replicated(ReplicatedBase):
         return _instance(cls, GivenClient(source), expects_blocking=isinstance(source, Client))
 
     @classmethod
-    def in_memory(cls, *, upgrade_from: "Replicated | None" = None, once_ttl_s: float | None = None) -> Self:
+    def in_memory(cls, *, upgrade_from: Replicated | None = None, once_ttl_s: float | None = None) -> Self:
         """A new object without a cluster, for tests. Its values are checked and encoded as usual.
 
             assert Counter.in_memory().add.blocking(1) == 1
@@ -132,13 +130,13 @@ def _caller_of(instance: Replicated, method: str) -> RemoteBacking:
     return instance._backing
 
 
-def _instance(cls: type[R], channel: CommandChannel, *, expects_blocking: bool = False) -> R:
+def _instance[R: ReplicatedBase](cls: type[R], channel: CommandChannel, *, expects_blocking: bool = False) -> R:
     declared = type_of(cls)
     caller = RemoteBacking(declared, channel, expects_blocking=expects_blocking)
     return cast(R, declared.instance(caller))
 
 
-class ObjectContext(Generic[R]):
+class ObjectContext[R: ReplicatedBase]:
     """Gives an object to a `with` or an `async with` block. Runs its `node`, if any, and closes its connections."""
 
     def __init__(self, cls: type[R], clients: LazyClients, node: EmbeddedNode | None = None) -> None:

@@ -6,7 +6,7 @@ than the election timeout.
 
 import logging
 from dataclasses import replace
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from tfraft.core.config import RaftConfig
 from tfraft.core.state import RaftState
@@ -16,7 +16,6 @@ from tfraft.ports import HasSnapshotFiles
 
 logger = logging.getLogger(__name__)
 
-Limits = TypeVar("Limits", RaftConfig, NodeSettings)
 
 SNAPSHOT_LIMITS: Final = {"snapshot_log_entries": 500, "snapshot_log_bytes": 4 << 20}
 KEEP_LIMITS: Final = {"keep_entries": 100, "keep_bytes": 1 << 20}
@@ -57,7 +56,7 @@ def with_short_log(config: RaftConfig, settings: NodeSettings) -> tuple[RaftConf
     return _with_defaults(config, KEEP_LIMITS), _with_defaults(settings, SNAPSHOT_LIMITS)
 
 
-def _with_defaults(chosen: Limits, defaults: dict[str, Any]) -> Limits:
+def _with_defaults[Limits: (RaftConfig, NodeSettings)](chosen: Limits, defaults: dict[str, Any]) -> Limits:
     usual = type(chosen)()
     # With `==`, a limit that the user has set to the usual number would count as not set.
     unset = {name: value for name, value in defaults.items() if getattr(chosen, name) is getattr(usual, name)}

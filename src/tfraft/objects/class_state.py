@@ -135,7 +135,7 @@ class _Contents:
     def parts(self) -> list[Any]:
         return direct_parts_of(self.mutable) if self._remembered is None else self._remembered
 
-    def __copy__(self) -> "_Contents":
+    def __copy__(self) -> _Contents:
         return _Contents(self.mutable, self.parts)
 
     def __eq__(self, other: Any) -> bool:

@@ -49,7 +49,7 @@ class PrivateStore:
     timeout_s = 0.0
 
     def __init__(
-        self, cls: type[ReplicatedBase], older: "PrivateStore | None", once_ttl_s: float | None, limits: ServerLimits
+        self, cls: type[ReplicatedBase], older: PrivateStore | None, once_ttl_s: float | None, limits: ServerLimits
     ) -> None:
         self._data: _Data = _Data() if older is None else older._data
         self._data.latest = self

@@ -26,7 +26,7 @@ def certain_names_in(function: Callable[..., Any]) -> set[str]:
     """Those of `names_in` that every compiler finds; none if the source is missing."""
     try:
         definition: Any = ast.parse(textwrap.dedent(inspect.getsource(function))).body[0]
-    except (OSError, TypeError, SyntaxError, IndexError):
+    except OSError, TypeError, SyntaxError, IndexError:
         return set()
     return names_in(function).intersection(_certain_names(getattr(definition, "body", [])))
 

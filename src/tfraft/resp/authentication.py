@@ -76,7 +76,7 @@ class Authentication:
         """Log the connection out."""
         self.user = None
 
-    def _on_check_done(self, attempt: "asyncio.Future[User | None]") -> None:
+    def _on_check_done(self, attempt: asyncio.Future[User | None]) -> None:
         if not attempt.cancelled():
             self._queue.on_change()
             attempt.get_loop().call_soon(lambda: self.on_checked())

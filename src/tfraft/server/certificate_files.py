@@ -80,7 +80,7 @@ class CertificateFiles:
         certificate, _ = self._files_of(name)
         try:
             hosts = hosts_in(certificate.read_bytes())
-        except (FileNotFoundError, ValueError):
+        except FileNotFoundError, ValueError:
             hosts = []
             if self.new_authority is None:
                 self.warnings.append(
@@ -96,7 +96,7 @@ class CertificateFiles:
         certificate, _ = self._files_of(name)
         try:
             return hosts_in(certificate.read_bytes()) or []
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return []
 
     def _read_authority(self) -> KeyPair | None:

@@ -5,7 +5,7 @@ import re
 import tomllib
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 
@@ -14,8 +14,6 @@ from tfraft.adapters.state.json_format import refuse_damaged
 from tfraft.adapters.state.lock import LOCK_NAME
 from tfraft.errors import DataError, ForeignData
 from tfraft.support.user_text import text_of
-
-T = TypeVar("T")
 
 _SYSTEM_FILES: Final = re.compile(
     r"lost\+found|\.snapshots?|\.snap|\.zfs|a?quota\.(?:user|group)|\.nfs[0-9a-f]+"  # File systems.
@@ -32,7 +30,7 @@ def toml_table(values: Mapping[str, object]) -> str:
     return "".join(f"{key} = {json.dumps(value, ensure_ascii=False)}\n" for key, value in values.items())
 
 
-def parse_fields(text: bytes, name: str, type_: type[T], newest_format: int) -> T:
+def parse_fields[T](text: bytes, name: str, type_: type[T], newest_format: int) -> T:
     """The contents of the file as `type_`. `name` is the file's name, for messages.
 
     Raises `CorruptState`, which names the line or the field, and `ForeignData` for a newer format."""

@@ -108,7 +108,7 @@ class _RedirectedPeer:
     """A PeerConnection that can be redirected to another address."""
 
     def __init__(
-        self, server_id: ServerId, address: str, connect: PeerFactory, open_peers: "set[_RedirectedPeer]"
+        self, server_id: ServerId, address: str, connect: PeerFactory, open_peers: set[_RedirectedPeer]
     ) -> None:
         self.server_id = server_id
         self.address = address

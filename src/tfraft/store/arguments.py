@@ -1,7 +1,7 @@
 """Parsers and checks for arguments that several commands share. They raise CommandFailed with Redis's error text."""
 
 from collections.abc import Callable, Iterator
-from typing import Final, TypeVar
+from typing import Final
 
 from tfraft.store.failures import BadSyntax, CommandFailed, NotAFloat, NotAnInteger, WrongType
 from tfraft.store.numbers import (
@@ -16,15 +16,13 @@ from tfraft.store.numbers import (
 from tfraft.store.types.values import Value
 from tfraft.support.record import record
 
-T = TypeVar("T")
-
 NOT_FINITE: Final = b"ERR increment would produce NaN or Infinity"
 _UNITS_MS: Final = {b"EX": 1000, b"PX": 1, b"EXAT": 1000, b"PXAT": 1}
 TIME_OPTIONS: Final = frozenset(_UNITS_MS)
 """The options that set a deadline."""
 
 
-def empty_if_missing(value: Value | None, kind: Callable[[], T]) -> T:
+def empty_if_missing[T](value: Value | None, kind: Callable[[], T]) -> T:
     """Handle a value that is not of the type `kind`: return an empty `kind` for None, otherwise raise WrongType."""
     if value is not None:
         raise WrongType

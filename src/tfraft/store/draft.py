@@ -47,7 +47,7 @@ class DraftDatabase(Database):
     __slots__ = ()
 
     @classmethod
-    def over(cls, real: Database, time_ms: int) -> "DraftDatabase":
+    def over(cls, real: Database, time_ms: int) -> DraftDatabase:
         """A draft of `real` whose log time may advance to `time_ms`."""
         draft = cls.__new__(cls)
         for name in Keyspace.__slots__ + Database.__slots__:

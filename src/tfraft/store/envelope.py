@@ -55,7 +55,7 @@ class CommandEnvelope:
         return header + self.command
 
     @staticmethod
-    def decode(data: bytes) -> "CommandEnvelope":
+    def decode(data: bytes) -> CommandEnvelope:
         """The inverse of `encode`. Raises EnvelopeError for any other data."""
         if len(data) >= _PLAIN_HEADER.size and data[0] == _PLAIN:
             _, time_ms = _PLAIN_HEADER.unpack_from(data)
@@ -96,7 +96,7 @@ class Registration:
         return _REGISTRATION_FORM.pack(_REGISTRATION, self.time_ms, self.timeout_ms, self.max_sessions)
 
     @staticmethod
-    def decode(data: bytes) -> "Registration":
+    def decode(data: bytes) -> Registration:
         """The inverse of `encode`. Raises EnvelopeError for any other data."""
         if len(data) != _REGISTRATION_FORM.size or data[0] != _REGISTRATION:
             raise _malformed("a registration", data)

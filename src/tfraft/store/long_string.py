@@ -7,12 +7,10 @@ SET and snapshots store plain `bytes` of any length, which the first change divi
 in different forms, and no reply may depend on the form.
 """
 
-from typing import Final, TypeVar
+from typing import Final
 
 CHUNK_BYTES: Final = 32 * 1024
 """A change copies one chunk, and the list of at most 256 chunks. Each takes about 2 µs."""
-
-T = TypeVar("T")
 
 
 class LongString:
@@ -40,7 +38,7 @@ class LongString:
 StringValue = bytes | LongString
 
 
-def join_if_long(value: T | LongString) -> T | bytes:
+def join_if_long[T](value: T | LongString) -> T | bytes:
     """A `LongString` as `bytes`, which copies it; any other value as it is."""
     return bytes(value) if isinstance(value, LongString) else value
 

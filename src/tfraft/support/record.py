@@ -7,17 +7,16 @@ an instance of a frozen dataclass takes three times as long.
 from collections.abc import Callable
 from dataclasses import MISSING, dataclass, fields
 from operator import attrgetter
-from typing import Any, TypeVar, cast, dataclass_transform
+from typing import Any, cast, dataclass_transform
 
 import msgspec
 
-T = TypeVar("T")
 _State = tuple[dict[str, Any] | None, dict[str, Any]]
 """What Python pickles of an object with slots: its `__dict__`, and its slots."""
 
 
 @dataclass_transform(frozen_default=True)
-def record(cls: type[T]) -> type[T]:
+def record[T](cls: type[T]) -> type[T]:
     """Make `cls` a value type, with slots, and with equality, hash and `repr` based on its fields."""
     value: Any = dataclass(slots=True, eq=False, repr=False)(cls)
     # `dataclass` would generate these three methods by compiling source text. That would slow down the start of a
@@ -52,7 +51,7 @@ def _defaults_of(instance: Any) -> dict[str, Any]:
     return {field.name: field.default for field in fields(instance) if field.default is not MISSING}
 
 
-def prepare_decoding(cls: type[T]) -> type[T]:
+def prepare_decoding[T](cls: type[T]) -> type[T]:
     """Make msgspec inspect a type at import time, before it is first decoded.
 
     If two threads trigger the inspection at the same time, the process crashes with a segmentation fault."""

@@ -2,14 +2,11 @@
 
 import asyncio
 from collections.abc import Callable
-from typing import TypeVar
 
 from tfraft.core.messages import Busy, Message
 from tfraft.core.requests import Answer, NodeRequest
 from tfraft.node.busy import still_arriving
 from tfraft.ports import OnAnswer, OnReply
-
-T = TypeVar("T")
 
 DEADLINE_S = 30.0
 """Far longer than anything here takes; a test that reaches it has failed."""
@@ -59,7 +56,7 @@ async def eventually(condition: Callable[[], object], meanwhile: Callable[[], ob
             await asyncio.sleep(0.01)
 
 
-async def answer_of(ask: Callable[[Callable[[T], None]], None]) -> T:
+async def answer_of[T](ask: Callable[[Callable[[T], None]], None]) -> T:
     """Call `ask` with a callback, wait until that callback is called, and return its argument."""
     answer: asyncio.Future[T] = asyncio.get_running_loop().create_future()
     ask(answer.set_result)

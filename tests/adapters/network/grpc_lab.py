@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 import grpc
 import pytest
@@ -22,7 +22,7 @@ from tfraft.ports import OnReply
 if TYPE_CHECKING:
     from tfraft.adapters.network.raft_pb2_grpc import RaftNodeAsyncStub
 
-Method: TypeAlias = "grpc.RpcMethodHandler[Any, Any]"
+type Method = "grpc.RpcMethodHandler[Any, Any]"
 
 OK = Answer(AnswerStatus.OK, b"answer")
 

@@ -75,7 +75,7 @@ class RefusedStub:
     def __init__(self) -> None:
         self.begun = asyncio.Event()
 
-    def exchange(self, metadata: object) -> "RefusedStub":
+    def exchange(self, metadata: object) -> RefusedStub:
         return self
 
     def add_done_callback(self, callback: object) -> None:

@@ -39,5 +39,6 @@ async def test_other_messages_of_the_process_are_not_revealed():
 
 
 def test_start_of_a_server_does_not_import_the_slow_part_of_reflection():
-    program = "import sys, tfraft.adapters.network.grpc.server; print('google.protobuf.descriptor_pb2' in sys.modules)"
+    slow_part = "grpc_reflection.v1alpha.reflection"
+    program = f"import sys, tfraft.adapters.network.grpc.server; print({slow_part!r} in sys.modules)"
     assert subprocess.check_output([sys.executable, "-c", program], text=True) == "False\n"

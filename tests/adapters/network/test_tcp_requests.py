@@ -120,7 +120,7 @@ def test_any_bytes_are_read_as_a_request_or_refused(number: int, kind: int, rest
     body = number.to_bytes(8, "little") + bytes([kind]) + rest
     try:
         request = read_request(body)
-    except (UnfitRequest, MalformedMessage):
+    except UnfitRequest, MalformedMessage:
         return
     assert read_request(write_request(number, request)) == request
 
@@ -132,7 +132,7 @@ def test_request_with_a_changed_byte_is_another_request_or_refused(request: Node
     body[place] ^= data.draw(st.integers(1, 255))
     try:
         other = read_request(bytes(body))
-    except (UnfitRequest, MalformedMessage):
+    except UnfitRequest, MalformedMessage:
         return
     assert read_request(write_request(0, other)) == other
 

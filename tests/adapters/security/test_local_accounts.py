@@ -51,7 +51,7 @@ def test_accounts_are_told_apart_at_each_kind_of_loopback_address(listen, connec
     family = socket.AF_INET6 if ":" in listen else socket.AF_INET
     try:
         listener = socket.create_server((listen, 0), family=family, dualstack_ipv6=listen.startswith("::ffff"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         pytest.skip("needs IPv6")
     with listener:
         port = listener.getsockname()[1]

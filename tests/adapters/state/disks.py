@@ -184,7 +184,7 @@ class VirtualFiles(Files):
         inode.synced = data
         return inode
 
-    def after_cut(self, *, new_names: bool, new_contents: bool) -> "VirtualFiles":
+    def after_cut(self, *, new_names: bool, new_contents: bool) -> VirtualFiles:
         names = self.names if new_names else self.synced_names
         found = {path: inode.contents if new_contents else inode.synced for path, inode in names.items()}
         return VirtualFiles(contents=found)

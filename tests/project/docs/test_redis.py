@@ -22,7 +22,7 @@ SHOWN = [block.text for block in BLOCKS if block.page in ("docs/redis.md", "docs
 TYPED = re.compile(r"^(?P<prompt>127\.0\.0\.1:(?P<port>\d+)>) (?P<line>.*)\n(?P<seen>(?:(?!127\.).*\n)*)", re.MULTILINE)
 
 
-def redis_cli(port: str) -> "pexpect.spawn[str]":
+def redis_cli(port: str) -> pexpect.spawn[str]:
     """A person with redis-cli, at a terminal that can do nothing and so gets the text alone."""
     words = ["TERM=dumb", "redis-cli", "-p", port]
     return pexpect.spawn("env", words, encoding="utf-8", echo=False, timeout=int(DEADLINE_S))

@@ -86,7 +86,7 @@ class WebSite(Site):
             error.close()
             if error.code != 503:
                 raise
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return None
 
     def insist(self, method, path, names=("n1",)):

@@ -59,7 +59,7 @@ def sets_up(tree):
     return "Setting up" in make(tree, "start", "PYTHON=./pretend").stderr
 
 
-def make(tree: Path, *arguments: str, **settings: str) -> "subprocess.CompletedProcess[str]":
+def make(tree: Path, *arguments: str, **settings: str) -> subprocess.CompletedProcess[str]:
     """Run make in `tree` with these settings, without those of a make that runs these tests."""
     foreign = ("ARGS", "MAKE", "MFLAGS", "PYTHON")
     environment = {name: text for name, text in os.environ.items() if not name.startswith(foreign)} | settings
@@ -133,7 +133,7 @@ def test_source_is_on_the_path_of_python_on_macos(tree, monkeypatch):
 
 
 def test_source_comes_before_an_installed_copy(tree_set_up):
-    (tree_set_up / ".venv/lib/python3.11/site-packages/tfraft").mkdir(parents=True)
+    (tree_set_up / ".venv/lib/python3.14/site-packages/tfraft").mkdir(parents=True)
     write_program(tree_set_up / ".venv" / "bin" / "tf-raft", '#!/bin/sh\necho "$PYTHONPATH"\n')
     assert make(tree_set_up, "start").stdout == f"{tree_set_up}/src\n"
 
@@ -151,9 +151,9 @@ def test_changed_dependency_file_causes_a_new_installation(tree_set_up: Path, na
     assert sets_up(tree_set_up)
 
 
-@pytest.mark.parametrize(("version", "is_outdated"), [("3.12.9", False), ("3.13.1", True)])
+@pytest.mark.parametrize(("version", "is_outdated"), [("3.14.9", False), ("3.15.1", True)])
 def test_upgrade_of_python_causes_a_new_installation_unless_it_is_a_bug_fix(tree, version, is_outdated):
-    write_program(tree / ".venv" / "bin" / "python", "#!/bin/sh\n[ $1 != -Sc ] && echo Python 3.12.1\n")
+    write_program(tree / ".venv" / "bin" / "python", "#!/bin/sh\n[ $1 != -Sc ] && echo Python 3.14.1\n")
     assert sets_up(tree)
     write_program(tree / ".venv" / "bin" / "python", f"#!/bin/sh\n[ $1 != -Sc ] && echo Python {version}\n")
     assert sets_up(tree) == is_outdated
@@ -223,7 +223,7 @@ def test_moved_directory_causes_a_new_installation(tree_set_up: Path) -> None:
 @pytest.mark.parametrize(
     ("condition", "complaint"),
     [
-        ("sys.version_info = (3, 10, 13)", "tf-raft needs Python 3.11 to 3.15; {python} is 3.10.13"),
+        ("sys.version_info = (3, 13, 5)", "tf-raft needs Python 3.14 or 3.15; {python} is 3.13.5"),
         ("sys.modules['ensurepip'] = None", "tf-raft needs the venv module of Python; on Debian: apt install"),
     ],
 )
@@ -242,7 +242,7 @@ def test_unsuitable_python_is_reported_on_one_line(tree: Path, target: str, cond
 def test_missing_python_is_reported_on_one_line(tree: Path) -> None:
     done = make(tree, "start", "PYTHON=no-such-python")
     assert done.returncode == 2
-    assert "tf-raft needs Python 3.11 to 3.15; no-such-python does not run" in done.stderr
+    assert "tf-raft needs Python 3.14 or 3.15; no-such-python does not run" in done.stderr
     assert len(own_lines(done)) == 1
 
 
@@ -250,7 +250,7 @@ def test_machine_without_a_suitable_python_is_reported_on_one_line(tree):
     makefile = tree / "Makefile"
     makefile.write_text(re.sub(r"(/usr/bin/)?python3[.\d]*", "false", makefile.read_text("utf-8")), "utf-8")
     done = make(tree, "start")
-    assert (done.returncode, done.stderr.count("\n"), "needs Python 3.11 to 3.15" in done.stderr) == (2, 1, True)
+    assert (done.returncode, done.stderr.count("\n"), "needs Python 3.14 or 3.15" in done.stderr) == (2, 1, True)
 
 
 @pytest.mark.parametrize(

@@ -88,7 +88,7 @@ class FakeRedis:
                 await asyncio.wait(accepting)
             await asyncio.sleep(0)
 
-    def _connection(self) -> "_Connection":
+    def _connection(self) -> _Connection:
         return _Connection(self, self._connections)
 
 

@@ -100,7 +100,13 @@ def firefox():
     options.set_preference("network.proxy.type", 0)
     # As root, Firefox refuses a HOME that belongs to another user.
     environment = {name: value for name, value in os.environ.items() if name != "HOME"}
-    return webdriver.Firefox(options, webdriver.FirefoxService(find("geckodriver"), env=environment))
+    return webdriver.Firefox(options, quietly_stopped(webdriver.FirefoxService(find("geckodriver"), env=environment)))
+
+
+def quietly_stopped(service):
+    """Only Chrome's driver knows the request /shutdown, and Selenium leaves the refusal of the others unclosed."""
+    service.send_remote_shutdown_command = lambda: None
+    return service
 
 
 @contextmanager
@@ -108,7 +114,9 @@ def webkit():
     program = require("WebKitWebDriver")
     with virtual_display() as display:
         environment = {**os.environ, "DISPLAY": display, "GDK_BACKEND": "x11", "WEBKIT_DISABLE_COMPOSITING_MODE": "1"}
-        with webdriver.WebKitGTK(service=webdriver.WebKitGTKService(program, env=environment)) as driver:
+        with webdriver.WebKitGTK(
+            service=quietly_stopped(webdriver.WebKitGTKService(program, env=environment))
+        ) as driver:
             yield driver
 
 

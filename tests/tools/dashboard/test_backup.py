@@ -52,7 +52,7 @@ class FailingCluster(MemoryCluster):
 
     asked: tuple[ServerId, ...] = ()
 
-    async def backup(self, server_id: ServerId) -> AsyncGenerator[Snapshot | bytes, None]:
+    async def backup(self, server_id: ServerId) -> AsyncGenerator[Snapshot | bytes]:
         self.asked += (server_id,)
         if len(self.asked) == 1:
             raise Unavailable("its disk is full")

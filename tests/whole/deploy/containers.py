@@ -64,7 +64,7 @@ class Spec:
 class Container:
     """A running container; `log` is its output."""
 
-    def __init__(self, spec: Spec, process: "subprocess.Popen[bytes]", log: Path) -> None:
+    def __init__(self, spec: Spec, process: subprocess.Popen[bytes], log: Path) -> None:
         self.spec = spec
         self._process = process
         self._log = log
@@ -75,7 +75,7 @@ class Container:
 
     def run(
         self, *command: str, script: str = "", stdout: IO[bytes] | int = subprocess.PIPE
-    ) -> "subprocess.CompletedProcess[str]":
+    ) -> subprocess.CompletedProcess[str]:
         """Run a command inside, as `docker exec` and `kubectl exec` do."""
         return subprocess.run(
             self._inside(command),

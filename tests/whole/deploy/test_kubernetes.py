@@ -65,7 +65,7 @@ class Pods:
         url = f"{asked['scheme'].lower()}://{host}:{port}{asked['path']}"
         return self[name].run("curl", "--silent", "--fail", "--insecure", url).returncode == 0
 
-    def tf_raft(self, name: str, *args: str, script: str = "") -> "subprocess.CompletedProcess[str]":
+    def tf_raft(self, name: str, *args: str, script: str = "") -> subprocess.CompletedProcess[str]:
         """Run a command in a pod, with a password file. Documented commands have none, and use `exec`."""
         return self[name].run("tf-raft", *args, "--password-file", "/tmp/password", script=script)
 

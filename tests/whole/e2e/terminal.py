@@ -7,12 +7,10 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 from types import TracebackType
-from typing import Self, TypeVar
+from typing import Self
 
 import pexpect
 import pyte
-
-T = TypeVar("T")
 
 PATIENCE_S = 60.0
 _COLUMNS, _LINES = 120, 150
@@ -129,7 +127,7 @@ class Terminal:
         match = _PROMPT.fullmatch(self.lines[self._prompts()[number]])
         return match is not None and not match["typed"]
 
-    def _wait_for(self, condition: Callable[[], T], what: str) -> T:
+    def _wait_for[T](self, condition: Callable[[], T], what: str) -> T:
         """Update the screen until the condition returns a result, and return it."""
         deadline = time.monotonic() + PATIENCE_S
         while not (found := condition()):

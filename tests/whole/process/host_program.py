@@ -55,8 +55,6 @@ def state_of_process():
         "start method": multiprocessing.get_start_method(allow_none=True),
         "logging": (logging.getLevelNamesMapping(), logging.getLoggerClass(), logging.root.manager.disable),
     }
-    if sys.version_info < (3, 14):
-        state["event loop policy"] = type(asyncio.get_event_loop_policy())
     for name, value in os.environ.items():
         state[f"variable {name}"] = value
     for number in signal.Signals:

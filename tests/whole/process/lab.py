@@ -57,7 +57,7 @@ class Writer:
             try:
                 await cluster.execute([b"SET", self.key.encode(), b"%d" % self.sent], timeout_s=5.0)
                 self.acknowledged = self.sent
-            except (OutcomeUnknown, Unavailable):
+            except OutcomeUnknown, Unavailable:
                 # Pauses, because a request that fails immediately would be repeated in a busy loop.
                 await asyncio.sleep(0.01)
 

@@ -1,6 +1,5 @@
 """Machines with their own addresses, as network namespaces. The test itself runs on one of them, like an operator."""
 
-import ctypes
 import faulthandler
 import os
 import subprocess
@@ -8,7 +7,6 @@ from contextlib import ExitStack, contextmanager, suppress
 
 from tests.support.server_processes import eventually
 
-CLONE_NEWNET = 0x40000000
 OPERATOR = "10.0.0.9"
 
 
@@ -82,8 +80,7 @@ def _threads_in(namespace_file):
 
 
 def _enter(namespace_file):
-    if ctypes.CDLL(None, use_errno=True).setns(namespace_file.fileno(), CLONE_NEWNET):  # os.setns needs Python 3.12.
-        raise OSError(ctypes.get_errno(), "setns has failed")
+    os.setns(namespace_file, os.CLONE_NEWNET)
 
 
 def _ip(*words):

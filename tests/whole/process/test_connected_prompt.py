@@ -13,7 +13,7 @@ from tests.support.server_processes import Site, eventually
 pytestmark = pytest.mark.process
 
 
-def at_a_terminal(site: Site, *args: str) -> "pexpect.spawn[str]":
+def at_a_terminal(site: Site, *args: str) -> pexpect.spawn[str]:
     """A command in a terminal, connected to the cluster of n1."""
     command = ["-m", "tfraft", *args, "--connect", site.address("n1")]
     environ = {**site.environ, "TERM": "xterm-256color"}

@@ -32,7 +32,7 @@ FOR_EVER = "await asyncio.Event().wait()"
 
 
 @contextmanager
-def started(command: list[str], tmp_path: Path) -> Iterator["subprocess.Popen[str]"]:
+def started(command: list[str], tmp_path: Path) -> Iterator[subprocess.Popen[str]]:
     """A running program with pipes, whose temporary directories are created in `tmp_path`."""
     environment = {**os.environ, "TMPDIR": str(tmp_path)}
     with subprocess.Popen(
@@ -51,7 +51,7 @@ def started(command: list[str], tmp_path: Path) -> Iterator["subprocess.Popen[st
             program.kill()
 
 
-def nodes_of(program: "subprocess.Popen[str]") -> list[int]:
+def nodes_of(program: subprocess.Popen[str]) -> list[int]:
     """The processes of the nodes, once the program has printed their ids."""
     assert program.stdout is not None
     pids = [int(pid) for pid in program.stdout.readline().split()]

@@ -39,7 +39,7 @@ def nodes(url: str) -> dict[str, Any]:
     """The status of each node, according to the dashboard of one server; empty while it knows no cluster."""
     try:
         return {node["id"]: node["status"] for node in json.loads(get(f"{url}/v1/status"))["nodes"]}
-    except (OSError, HTTPException):
+    except OSError, HTTPException:
         return {}
 
 

@@ -75,7 +75,7 @@ class InJavaScript:
         self._process = process
 
     @classmethod
-    async def begin(cls, library: str, port: str) -> "InJavaScript":
+    async def begin(cls, library: str, port: str) -> InJavaScript:
         pipe = asyncio.subprocess.PIPE
         words = ("clients.mjs", library, port)
         one = cls(await asyncio.create_subprocess_exec("node", *words, cwd=JAVASCRIPT, stdin=pipe, stdout=pipe))

@@ -7,7 +7,6 @@ import pytest
 
 from tests.support.systems import needs_windows
 from tfraft.support.system import connections
-from tfraft.support.system.clocks import exact_s
 from tfraft.support.system.connections import SELECT_LIMIT, UnlimitedSelector
 from tfraft.support.system.loops import WindowsLoop
 
@@ -47,4 +46,4 @@ def test_loop_survives_more_sockets_than_select_allows():
 
 
 def test_clock_of_nodes_has_steps_below_a_millisecond():
-    assert time.get_clock_info(exact_s.__name__).resolution < 0.001
+    assert time.get_clock_info("monotonic").resolution < 0.001

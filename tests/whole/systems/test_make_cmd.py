@@ -87,7 +87,7 @@ def test_unsuitable_python_is_reported_on_one_line(tree, monkeypatch, code):
     for name in ("py.cmd", "python.cmd"):
         (tree / name).write_text(f"@exit /b {code}\n")
     done = make(tree, "start")
-    assert (done.returncode, done.stderr.count("\n"), "needs Python 3.11" in done.stderr) == (2, 1, True)
+    assert (done.returncode, done.stderr.count("\n"), "needs Python 3.14" in done.stderr) == (2, 1, True)
 
 
 @needs_cmd

@@ -74,7 +74,7 @@ def parameters_of(value):
         return None
     try:
         parameters = inspect.signature(value).parameters.values()
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
     return [[one.name, one.kind.name, one.default is not one.empty] for one in parameters]
 

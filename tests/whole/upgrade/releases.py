@@ -78,6 +78,4 @@ def has_changed_format(data):
 def extract(file, directory):
     """Unpack a tar archive."""
     with tarfile.open(fileobj=file) as archive:
-        # Debian 12 has Python 3.11.2, without this parameter.
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)
         archive.extractall(directory)

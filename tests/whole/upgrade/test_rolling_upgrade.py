@@ -117,7 +117,7 @@ class Cluster:
             try:
                 with self.client(server) as client:
                     replies.append(client.execute_command(*words))
-            except (redis.ConnectionError, redis.exceptions.ClusterDownError, redis.exceptions.TryAgainError):
+            except redis.ConnectionError, redis.exceptions.ClusterDownError, redis.exceptions.TryAgainError:
                 return False
             except redis.ResponseError as error:
                 replies.append(str(error))

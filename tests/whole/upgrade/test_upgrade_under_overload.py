@@ -49,9 +49,9 @@ class Load:
             await client.execute(*self.push, name)
         except Overloaded:
             self.outcomes[name] = "overloaded"
-        except (Refused, Unavailable):
+        except Refused, Unavailable:
             self.outcomes[name] = "refused"
-        except (OutcomeUnknown, ResultUnknown):
+        except OutcomeUnknown, ResultUnknown:
             self.outcomes[name] = "unknown"
         else:
             self.outcomes[name] = "acknowledged"

@@ -29,7 +29,7 @@ class BackupHandler(Protocol):
         """The bytes of `snapshot`, verified only after the last piece. Blocks. Raises `CorruptSnapshot`."""
 
 
-async def send_backup(node: BackupHandler) -> AsyncGenerator[pb.Backup, None]:
+async def send_backup(node: BackupHandler) -> AsyncGenerator[pb.Backup]:
     """The parts of a backup of the current state. Raises `Unavailable` if it cannot be made or read."""
     taken: asyncio.Future[Snapshot | TfRaftError] = asyncio.get_running_loop().create_future()
     node.take_snapshot(partial(settle, taken))
@@ -47,7 +47,7 @@ async def send_backup(node: BackupHandler) -> AsyncGenerator[pb.Backup, None]:
         raise Unavailable(f"the snapshot of the node cannot be read: {error}") from error
 
 
-async def receive_backup(parts: AsyncIterator[pb.Backup], timeout_s: float) -> AsyncGenerator[Snapshot | bytes, None]:
+async def receive_backup(parts: AsyncIterator[pb.Backup], timeout_s: float) -> AsyncGenerator[Snapshot | bytes]:
     """Decode the output of `send_backup`: the snapshot, then its bytes.
 
     Raises `Unavailable` if size or checksum do not match, or if nothing arrives for `timeout_s`."""
@@ -66,7 +66,7 @@ async def receive_backup(parts: AsyncIterator[pb.Backup], timeout_s: float) -> A
         raise Unavailable(f"the snapshot is damaged: received {size_bytes:,} of {description.size_bytes:,} bytes")
 
 
-async def local_backup(node: BackupHandler) -> AsyncGenerator[Snapshot | bytes, None]:
+async def local_backup(node: BackupHandler) -> AsyncGenerator[Snapshot | bytes]:
     """A backup of a node in this process, in the same form as from a remote one."""
     async with aclosing(send_backup(node)) as parts, aclosing(receive_backup(parts, PART_TIMEOUT_S)) as pieces:
         async for piece in pieces:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from functools import partial
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 from weakref import WeakSet
 
 from tfraft.adapters.network.wire.identity import WITH_CLUSTER_VERSION, Claim, Versions
@@ -20,12 +20,10 @@ class RefusablePeer(PeerConnection, Protocol):
     refusal: str
 
 
-P = TypeVar("P", bound=RefusablePeer)
-
 OnClaim = Callable[[], Claim | None]
 
 
-class Connector(Generic[P]):
+class Connector[P: RefusablePeer]:
     """The PeerFactory of the node `own_id` in the cluster `cluster_id`.
 
     `cluster_id` is empty until the cluster is known, and can be set later. Raises `SettingError` for invalid names."""

@@ -1,12 +1,9 @@
 """Helper for adapters that convert callbacks to futures."""
 
 import asyncio
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-def settle(future: "asyncio.Future[T]", result: T) -> None:
+def settle[T](future: asyncio.Future[T], result: T) -> None:
     """Set the result of `future`, unless it is already done or cancelled."""
     if not future.done():
         future.set_result(result)

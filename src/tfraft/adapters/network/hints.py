@@ -21,7 +21,7 @@ NETWORK_HINTS: Final = {
 }
 
 
-def _missing(cls: type["Hinting"], name: str) -> AttributeError:
+def _missing(cls: type[Hinting], name: str) -> AttributeError:
     message = f"{cls.__name__} has no attribute {name!r}"
     if hint := cls._hints.get(name.replace("_", "").lower()):
         message += f": write {hint}"

@@ -37,7 +37,7 @@ class _Servers:
         self._servers: list[asyncio.Server] = []
 
     @classmethod
-    async def on(cls, sockets: list[socket.socket], factory: Callable[[], asyncio.BaseProtocol]) -> "_Servers":
+    async def on(cls, sockets: list[socket.socket], factory: Callable[[], asyncio.BaseProtocol]) -> _Servers:
         servers = cls()
         try:
             for sock in sockets:

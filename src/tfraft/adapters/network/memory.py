@@ -92,7 +92,7 @@ class MemoryServer(Hinting):
             asyncio.get_running_loop().call_soon(self._deliver)
         self._messages.append(message)
 
-    def ask(self, request: NodeRequest, answer: "asyncio.Future[Answer]") -> None:
+    def ask(self, request: NodeRequest, answer: asyncio.Future[Answer]) -> None:
         """Pass `request` to the handler now; `answer` gets the result, or NOT_LEADER if the server does not run."""
         if answer.done():
             return

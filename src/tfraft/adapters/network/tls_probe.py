@@ -34,7 +34,7 @@ async def tls_problem(address: str, credentials: Credentials) -> str:
             if credentials.tls is not None:
                 return await _problem_with_tls(address, credentials.tls, credentials.tls_arguments(address))
             return "it requires TLS   (--tls-ca FILE)" if await _uses_tls(address) else ""
-    except (OSError, ValueError):  # A timeout is an OSError as well.
+    except OSError, ValueError:  # A timeout is an OSError as well.
         return ""
 
 
@@ -57,7 +57,7 @@ async def _gets_answer(address: str, arguments: dict[str, Any]) -> bool:
         return bool(await probe(address, arguments, TIMEOUT_S))
     except ssl.SSLCertVerificationError:
         raise
-    except (ssl.SSLError, ConnectionResetError, ConnectionAbortedError, BrokenPipeError):
+    except ssl.SSLError, ConnectionResetError, ConnectionAbortedError, BrokenPipeError:
         return False
 
 

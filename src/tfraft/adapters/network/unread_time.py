@@ -9,7 +9,7 @@ is never more than the recent pauses have taken together, whatever the client's 
 
 from dataclasses import replace
 from math import inf, isfinite
-from typing import Final, TypeVar, cast
+from typing import Final, cast
 
 from tfraft.core.requests import ClientBatch, ClientQuery, ClientRequest, NodeRequest
 
@@ -17,8 +17,6 @@ CAUGHT_UP_S: Final = 1.0
 """A connection that has been read for this long without a pause has no requests left from before."""
 EXPIRED_S: Final = 1e-6
 """What is left of a timeout that has passed, since 0 would mean that there is none."""
-
-R = TypeVar("R", bound=NodeRequest)
 
 
 class UnreadTime:
@@ -60,7 +58,7 @@ class UnreadTime:
             self.waited_s = 0.0
 
 
-def after_waiting(request: R, waited_s: float) -> R:
+def after_waiting[R: NodeRequest](request: R, waited_s: float) -> R:
     """`request` with what is left of its timeout."""
     if not waited_s:
         return request

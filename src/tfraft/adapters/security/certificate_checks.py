@@ -68,13 +68,13 @@ def names_in(certificate_pem: bytes) -> list[str]:
 
     try:
         extension = _certificates_in(certificate_pem)[0].extensions.get_extension_for_class(x509.SubjectAlternativeName)
-    except (IndexError, ValueError, TypeError, x509.ExtensionNotFound):
+    except IndexError, ValueError, TypeError, x509.ExtensionNotFound:
         return []
     return [str(name.value).lower() for name in extension.value if isinstance(name, x509.DNSName | x509.IPAddress)]
 
 
 @lru_cache(maxsize=256)  # Each gRPC call asks again.
-def allows_server_use(certificate_pem: str, *, is_issuer: bool) -> bool:
+def allows_server_use(der: bytes, *, is_issuer: bool) -> bool:
     """False if a certificate restricts its uses, and `serverAuth` is not among them.
 
     This must not be stricter than OpenSSL's check of a server that it calls, or servers with working certificates
@@ -82,10 +82,9 @@ def allows_server_use(certificate_pem: str, *, is_issuer: bool) -> bool:
     from cryptography import x509  # Slow to import.
 
     try:
-        extensions = x509.load_pem_x509_certificate(certificate_pem.encode()).extensions
-    except (ValueError, TypeError, x509.InvalidVersion, x509.DuplicateExtension, x509.UnsupportedGeneralNameType):
+        extensions = x509.load_der_x509_certificate(der).extensions
+    except ValueError, TypeError, x509.InvalidVersion, x509.DuplicateExtension, x509.UnsupportedGeneralNameType:
         # Some authorities encode certificates in ways that only OpenSSL accepts. Their servers must still get in.
-        der = ssl.PEM_cert_to_DER_cert(certificate_pem)
         return _has_server_use(der) or _USES_EXTENSION not in der
     for extension in extensions:
         if isinstance(extension.value, x509.ExtendedKeyUsage) and not _has_server_use(extension.value.public_bytes()):
@@ -110,7 +109,7 @@ def has_key_for_grpc(certificate_pem: bytes) -> bool:
         key = _certificates_in(certificate_pem)[0].public_key()
     except IndexError:
         return True
-    except (ValueError, UnsupportedAlgorithm):
+    except ValueError, UnsupportedAlgorithm:
         return False
     if isinstance(key, ec.EllipticCurvePublicKey):
         return key.curve.name in ("secp256r1", "secp384r1")
@@ -155,7 +154,7 @@ def _has_signed(issuer: "x509.Certificate", certificate: "x509.Certificate") -> 
 
     try:
         certificate.verify_directly_issued_by(issuer)
-    except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
+    except ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm:
         return False
     # Two copies of an authority have the same name and key. A certificate may name one of them by its number.
     with suppress(ValueError, TypeError, x509.ExtensionNotFound, x509.UnsupportedGeneralNameType):

@@ -17,11 +17,9 @@ import ipaddress
 import logging
 from collections.abc import Awaitable, Callable
 from functools import lru_cache
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from tfraft.errors import Overloaded
-
-T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
@@ -44,7 +42,7 @@ MAX_ADDRESSES: Final = 10_000
 _TOO_MANY: Final = "too many wrong passwords from this address: try again later"
 
 
-class LoginQueue(Generic[T]):
+class LoginQueue[T]:
     """The logins from one address. Each is identified by a `fingerprint`: a keyed hash of its name and password."""
 
     def __init__(self) -> None:
@@ -66,7 +64,7 @@ class LoginQueue(Generic[T]):
 
     def add(
         self, fingerprint: bytes, version: int, check: Callable[[], Awaitable[T | None]], address: str
-    ) -> "asyncio.Task[T | None]":
+    ) -> asyncio.Task[T | None]:
         """Queue `check`, which returns None for a wrong password. Equal logins share a task, so do not cancel it.
 
         If too many logins are waiting, this call or the task raises `Overloaded`."""
@@ -113,13 +111,13 @@ class LoginQueue(Generic[T]):
         return min(LONGEST_DELAY_S, FIRST_DELAY_S * 2.0 ** min(self._failures - FREE_ATTEMPTS, 10))
 
 
-def _retrieve_error(task: "asyncio.Task[object]") -> None:
+def _retrieve_error(task: asyncio.Task[object]) -> None:
     """Keep asyncio from logging the error of a task whose clients have all disconnected."""
     if not task.cancelled():
         task.exception()
 
 
-class LoginQueues(Generic[T]):
+class LoginQueues[T]:
     """A queue for each address that was recently active."""
 
     def __init__(self) -> None:

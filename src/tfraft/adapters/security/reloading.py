@@ -4,12 +4,10 @@ import logging
 import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from tfraft.adapters.security.secret_files import file_version
 from tfraft.errors import SettingError
-
-T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
@@ -17,7 +15,7 @@ RETRY_INTERVAL_S: Final = 1.0
 """Refused files are tried again at this interval, even if unchanged: the cause may be a directory, or the clock."""
 
 
-class Reloading(Generic[T]):
+class Reloading[T]:
     """Holds the `value` that `load` creates from the files at `paths`. `what` names their contents in the log.
 
     `load` gets the value in use, or None on the first call, and raises `SettingError` to refuse the files. On the first

@@ -21,12 +21,12 @@ from tfraft.adapters.security.server_domain import name_of
 def servers_named_by(connection: ssl.SSLObject, domain: str) -> frozenset[str]:
     """The ids under which the other side of a connection may act as a server, after a successful handshake."""
     certificate: dict[str, Any] = connection.getpeercert() or {}
-    # This method is public only since Python 3.13. A resumed session has no chain, but our servers never resume one.
-    chain = connection._sslobj.get_verified_chain()  # type: ignore[attr-defined]
+    # A resumed session has no chain, but our servers never resume one.
+    chain = connection.get_verified_chain()
     if not chain:
         return frozenset()
     for depth, link in enumerate(chain):
-        if not allows_server_use(link.public_bytes(), is_issuer=depth > 0):
+        if not allows_server_use(link, is_issuer=depth > 0):
             return frozenset()
     names = {name.lower() for kind, name in certificate.get("subjectAltName", ()) if kind == "DNS"}
     first_labels = {name.partition(".")[0] for name in names} - {"*"}

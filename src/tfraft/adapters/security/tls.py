@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final
 
 from tfraft.adapters.security.certificate_checks import (
     Expiry,
@@ -31,8 +31,6 @@ from tfraft.adapters.security.server_names import servers_named_by
 from tfraft.errors import SettingError
 from tfraft.support.record import record
 from tfraft.support.user_text import UTF16_MARKS, as_utf8
-
-T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
@@ -354,7 +352,7 @@ def _refuse_utf16(path: Path) -> None:
             raise SettingError(f"{path} is in UTF-16, as PowerShell writes it: save it in UTF-8")
 
 
-def _with_setting_error(path: Path, act: Callable[[], T]) -> T:
+def _with_setting_error[T](path: Path, act: Callable[[], T]) -> T:
     """Run `act`, and convert its errors to a `SettingError` about the file `path`."""
     try:
         return act()

@@ -146,7 +146,7 @@ class Users:
         current = self._current().get(user.name)
         return current is not None and current.rank is user.rank and user.password_hash in current.hashes
 
-    def start_login(self, name: str, password: bytes, address: str) -> "asyncio.Future[User | None]":
+    def start_login(self, name: str, password: bytes, address: str) -> asyncio.Future[User | None]:
         """Like `login`, but returns a future, which is often done at once. Clients may share it, so do not cancel it.
 
         This is not a coroutine, because a guess must be in its queue before the next guess is compared with the

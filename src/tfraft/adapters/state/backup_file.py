@@ -180,6 +180,6 @@ def as_time(time_ms: int) -> str:
     """Milliseconds since 1970 as RFC 3339, or as a number if they are outside of the calendar."""
     try:
         at = datetime.fromtimestamp(time_ms / 1000, UTC)
-    except (ValueError, OverflowError, OSError):
+    except ValueError, OverflowError, OSError:
         return f"{time_ms} ms"
     return at.isoformat(timespec="milliseconds").replace("+00:00", "Z")

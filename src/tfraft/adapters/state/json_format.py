@@ -195,7 +195,7 @@ class _Row(msgspec.Struct, forbid_unknown_fields=True):
     base64: str | msgspec.UnsetType = msgspec.UNSET
 
 
-def _decode_rows(header: "_Header", name: str, codec: Codec | None) -> Iterator[Entry]:
+def _decode_rows(header: _Header, name: str, codec: Codec | None) -> Iterator[Entry]:
     last_term = header.base.term
     for index, value in enumerate(header.log, header.base.index + 1):
         try:

@@ -114,7 +114,7 @@ class MemorySnapshotStore:
         self._disk.snapshot_owner = self
         return self._disk.snapshot
 
-    def create(self, base: Base) -> "MemorySnapshotWriter":
+    def create(self, base: Base) -> MemorySnapshotWriter:
         """Start a snapshot of the state at `base`."""
         return MemorySnapshotWriter(self, base)
 

@@ -33,7 +33,7 @@ class Failure:
     """The lines that the user can type instead, if the line was ambiguous."""
 
     @classmethod
-    def of(cls, error: Exception) -> "Failure":
+    def of(cls, error: Exception) -> Failure:
         """The failure for this error; its class determines the outcome."""
         match error:
             case OutcomeUnknown():
@@ -65,7 +65,7 @@ class Table:
     details: tuple[str, ...] = ()
     """The columns that a terminal shows in a second table, because they would not fit beside the others."""
 
-    def only(self, columns: Sequence[str]) -> "Table":
+    def only(self, columns: Sequence[str]) -> Table:
         """The table with only these columns."""
         positions = [self.columns.index(column) for column in columns]
         rows = [replace(row, cells=tuple(row.cells[position] for position in positions)) for row in self.rows]

@@ -65,7 +65,7 @@ def _wrap(sentence: str) -> str:
     """The sentence wrapped at blanks; the terminal itself would break it within words."""
     try:
         width = os.get_terminal_size(sys.stdout.fileno()).columns
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return sentence  # Standard output is not a terminal.
     if not 0 < width < len(sentence):
         return sentence

@@ -78,7 +78,7 @@ class EventWatcher:
         return lambda: self._observers.remove(on_event)
 
     @contextmanager
-    def events(self) -> Iterator["asyncio.Queue[Event]"]:
+    def events(self) -> Iterator[asyncio.Queue[Event]]:
         """A queue that receives every event during the block."""
         queue: asyncio.Queue[Event] = asyncio.Queue()
         stop = self.follow(queue.put_nowait)

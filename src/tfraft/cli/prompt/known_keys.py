@@ -55,7 +55,7 @@ class KnownKeys:
                 if isinstance(count, int) and count <= _MAX_KEYS:
                     keys = replies.parse(await self._cluster.execute([b"KEYS", b"*"], _TIMEOUT_S))
                     self._stored = [key for key in keys if isinstance(key, bytes)] if isinstance(keys, list) else []
-        except (TfRaftError, TimeoutError):
+        except TfRaftError, TimeoutError:
             return  # Completion works without the keys of a busy cluster.
         finally:
             self._request = None

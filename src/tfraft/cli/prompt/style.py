@@ -34,7 +34,7 @@ class TerminalWithoutQuestions(Vt100_Output):
     is directly below the input, which is also easier to read."""
 
     @classmethod
-    def of_this_process(cls) -> "TerminalWithoutQuestions":
+    def of_this_process(cls) -> TerminalWithoutQuestions:
         """The terminal at standard output."""
         output = cls.from_pty(sys.stdout, term=os.environ.get("TERM"))
         assert isinstance(output, cls)

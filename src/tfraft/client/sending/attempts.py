@@ -12,7 +12,7 @@ import re
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import replace
-from typing import Any, Final, TypeAlias, TypeVar
+from typing import Any, Final
 
 from tfraft.client.retry import is_late, is_read, own_answers
 from tfraft.client.sending.leader_search import MAX_UNANSWERED_READS, Deadline
@@ -33,8 +33,7 @@ MAX_UNANSWERED_WRITES: Final = 3
 NO_ANSWER_YET: Final = Answer(AnswerStatus.TIMEOUT)
 """Placeholder for the answer of an attempt that is still waiting. Compare it with `is`."""
 
-T = TypeVar("T")
-Reply: TypeAlias = tuple[ServerId, Answer]
+type Reply = tuple[ServerId, Answer]
 
 _SCRIPT: Final = re.compile(rb"EVAL|FCALL", re.IGNORECASE)
 _SCRIPT_WITHIN_BYTES: Final = 32
@@ -107,7 +106,7 @@ class OpenAttempts:
     def __bool__(self) -> bool:
         return bool(self._servers)
 
-    async def begin(
+    async def begin[T](
         self,
         server: ServerId,
         attempt: Awaitable[Answer],

@@ -11,7 +11,7 @@ Reads are not combined: they need no log entry, and a short reply would wait for
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
-from typing import Final, TypeAlias
+from typing import Final
 
 from tfraft.client.encoded_command import count_words
 from tfraft.client.retry import Result, result_or_raise
@@ -29,7 +29,7 @@ refuse the call before it times out."""
 PROMPT_S: Final = 0.5
 """A call that is answered within this time has not waited behind slow ones."""
 
-Outcomes: TypeAlias = Sequence[Result | None]
+type Outcomes = Sequence[Result | None]
 """The result of each call of a batch; None for one that was not executed, and must be sent alone."""
 
 
@@ -39,7 +39,7 @@ class Batch:
 
     __slots__ = ("commands", "futures", "task", "timeout_s", "word_count")
 
-    task: "asyncio.Task[None]"
+    task: asyncio.Task[None]
 
     def __init__(self, timeout_s: float) -> None:
         self.timeout_s = timeout_s
@@ -145,7 +145,7 @@ class Combiner:
         if self._open_batch is batch:
             self._open_batch = None
 
-    def _end(self, batch: Batch, task: "asyncio.Task[None]") -> None:
+    def _end(self, batch: Batch, task: asyncio.Task[None]) -> None:
         """End the calls of a batch whose task has failed or was cancelled, as when the event loop shuts down."""
         self._close(batch)
         if task.cancelled():

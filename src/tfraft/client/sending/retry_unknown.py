@@ -10,17 +10,13 @@ import os
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from contextlib import contextmanager
 from functools import partial
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 from tfraft.client.background import BackgroundLoop
 from tfraft.client.sending.leader_search import Deadline
 from tfraft.errors import OutcomeUnknown, TfRaftError, Unavailable
 
-A = TypeVar("A")
-T = TypeVar("T")
-E = TypeVar("E", bound=TfRaftError)
-
-Resume: TypeAlias = Callable[[float], Awaitable[Any]]
+type Resume = Callable[[float], Awaitable[Any]]
 """Continues a call with the given timeout, and returns its result."""
 
 
@@ -33,7 +29,7 @@ class Retries:
         self._process_id = os.getpid()
         self._lock = asyncio.Lock()
 
-    def offer(self, error: E, resume: Resume) -> E:
+    def offer[E: TfRaftError](self, error: E, resume: Resume) -> E:
         """Let the `retry` of `error` call `resume`, unless the client is closed. Returns `error`."""
         if not self._is_closed():
             error.again = partial(self._retry, error, resume)
@@ -61,7 +57,7 @@ class Retries:
             self._lock.release()
 
 
-async def convert_reply(reply: Awaitable[A], read: Callable[[A], T], timeout_s: float | None = None) -> T:
+async def convert_reply[A, T](reply: Awaitable[A], read: Callable[[A], T], timeout_s: float | None = None) -> T:
     """Apply `read` to a reply, also after a retry. The default timeout of a retry is that of the first attempt."""
     try:
         return read(await reply)
@@ -83,7 +79,7 @@ def without_retry() -> Iterator[None]:
         raise
 
 
-def run_blocking(background: BackgroundLoop, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
+def run_blocking[T](background: BackgroundLoop, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
     """Run `work` on the background loop, as well as any retry, and return its result."""
     try:
         return background.run(work)

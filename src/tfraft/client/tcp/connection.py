@@ -17,7 +17,7 @@ import asyncio
 import logging
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import Final, TypeAlias
+from typing import Final
 
 from tfraft.adapters.network.absence import ASSEMBLED, NOT_JOINED
 from tfraft.adapters.network.access.credentials import Credentials
@@ -59,7 +59,7 @@ related cluster answer."""
 LONG_POLL_S: Final = 600.0
 """A request for announcements is repeated after this time, so that routers do not drop the connection as idle."""
 
-_Answers: TypeAlias = dict[FollowedServer, Identification | None]
+type _Answers = dict[FollowedServer, Identification | None]
 
 
 class NeedsGrpc(Unavailable):

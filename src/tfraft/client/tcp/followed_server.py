@@ -36,7 +36,7 @@ class FollowedServer(TcpRequester):
         address: str,
         claim: Callable[[], Claim | None],
         credentials: Credentials,
-        on_slow: "Callable[[FollowedServer], bool]",
+        on_slow: Callable[[FollowedServer], bool],
         on_relative: Callable[[], None],
     ) -> None:
         super().__init__("", address, claim, credentials)

@@ -54,7 +54,7 @@ class BitCommands:
             words += ["GET", *item]
         return Request(words, as_it_is)
 
-    def bitfield(self, key: Text, default_overflow: str | None = None) -> "BitField":
+    def bitfield(self, key: Text, default_overflow: str | None = None) -> BitField:
         """Collects operations on integers in a string, which are then executed atomically."""
         return BitField(self.send, key, default_overflow or _WRAP)
 

@@ -1,15 +1,15 @@
 """Typed methods for the commands that wait for an item; names and order of arguments are those of redis-py."""
 
 from collections.abc import Collection
-from typing import Any, Generic
+from typing import Any
 
 from tfraft.client.conversion import Several, Text, each_of
-from tfraft.client.request import Request, String, command
+from tfraft.client.request import Request, command
 from tfraft.client.typed.options import flags, numbers
 from tfraft.client.typed.return_types import as_it_is, as_value
 
 
-class BlockingPopCommands(Generic[String]):
+class BlockingPopCommands[String = Any]:
     """Each waits for up to `timeout` seconds, or forever with 0, and then returns None. In pipelines and transactions
     they do not wait."""
 

@@ -1,6 +1,7 @@
 """All typed methods in one class."""
 
-from tfraft.client.request import String
+from typing import Any
+
 from tfraft.client.typed.bits import BitCommands
 from tfraft.client.typed.blocking_pops import BlockingPopCommands
 from tfraft.client.typed.hash_fields import HashFieldCommands
@@ -13,7 +14,7 @@ from tfraft.client.typed.sorted_sets import SortedSetCommands
 from tfraft.client.typed.strings import StringCommands
 
 
-class Commands(
+class Commands[String = Any](
     StringCommands[String],
     BitCommands,
     HashCommands[String],

@@ -2,10 +2,10 @@
 
 from collections.abc import Sequence
 from enum import Enum
-from typing import Generic
+from typing import Any
 
 from tfraft.client.conversion import Pairs, Text, Word, pairs_of
-from tfraft.client.request import Request, String, command
+from tfraft.client.request import Request, command
 from tfraft.client.typed import options
 from tfraft.client.typed.options import Moment, Seconds, expiry, flags
 from tfraft.client.typed.return_types import as_flag, as_ints, as_values_or_none
@@ -16,7 +16,7 @@ def _fields(fields: Sequence[Word], number: int | None = None) -> list[Word]:
     return ["FIELDS", len(fields) if number is None else number, *fields]
 
 
-class HashFieldCommands(Generic[String]):
+class HashFieldCommands[String = Any]:
     """Commands for the expiry times of single fields of a hash.
 
     `hexpire` and similar methods return a number for each field: 1 if the time was set, 2 if the field was deleted

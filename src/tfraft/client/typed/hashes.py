@@ -1,10 +1,10 @@
 """Typed methods for hashes; names and order of arguments are those of redis-py."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Generic
+from typing import Any
 
 from tfraft.client.conversion import Pairs, Several, Text, Word, each_of, pairs_of
-from tfraft.client.request import Request, String, command
+from tfraft.client.request import Request, command
 from tfraft.client.typed.options import flags, search
 from tfraft.client.typed.return_types import (
     as_dict,
@@ -22,7 +22,7 @@ from tfraft.client.typed.return_types import (
 from tfraft.errors import CommandError
 
 
-class HashCommands(Generic[String]):
+class HashCommands[String = Any]:
     """Commands for keys that hold a hash."""
 
     @command

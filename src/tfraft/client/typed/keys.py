@@ -1,10 +1,10 @@
 """Typed methods for keys of any type; names and order of arguments are those of redis-py."""
 
 from functools import partial
-from typing import Any, Generic
+from typing import Any
 
 from tfraft.client.conversion import Several, Text, Word, each_of
-from tfraft.client.request import Request, String, command
+from tfraft.client.request import Request, command
 from tfraft.client.typed.options import (
     Moment,
     Seconds,
@@ -29,7 +29,7 @@ from tfraft.client.typed.return_types import (
 )
 
 
-class KeyCommands(Generic[String]):
+class KeyCommands[String = Any]:
     """Commands for keys of any type, and for the whole key space."""
 
     @command

@@ -1,14 +1,14 @@
 """Typed methods for lists; names and order of arguments are those of redis-py."""
 
-from typing import Any, Generic
+from typing import Any
 
 from tfraft.client.conversion import Text, Word
-from tfraft.client.request import Request, String, command
+from tfraft.client.request import Request, command
 from tfraft.client.typed.options import numbers
 from tfraft.client.typed.return_types import as_done, as_int, as_int_or_none, as_ints, as_it_is, as_value, as_values
 
 
-class ListCommands(Generic[String]):
+class ListCommands[String = Any]:
     """Commands for keys that hold a list. Indexes start at 0; negative ones count from the end."""
 
     @command

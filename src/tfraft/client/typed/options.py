@@ -2,12 +2,11 @@
 
 from datetime import datetime, timedelta
 from enum import Enum
-from typing import TypeAlias
 
 from tfraft.client.conversion import Text, Word
 
-Seconds: TypeAlias = int | timedelta
-Moment: TypeAlias = int | datetime
+type Seconds = int | timedelta
+type Moment = int | datetime
 
 
 def flags(**given: bool) -> list[Word]:

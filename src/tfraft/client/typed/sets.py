@@ -1,15 +1,15 @@
 """Typed methods for sets; names and order of arguments are those of redis-py."""
 
 from collections.abc import Collection
-from typing import Any, Generic
+from typing import Any
 
 from tfraft.client.conversion import Several, Text, Word, each_of
-from tfraft.client.request import Request, String, command
+from tfraft.client.request import Request, command
 from tfraft.client.typed.options import flags, numbers, search
 from tfraft.client.typed.return_types import as_flag, as_flags, as_int, as_page, as_set, as_value, as_values
 
 
-class SetCommands(Generic[String]):
+class SetCommands[String = Any]:
     """Commands for keys that hold a set. SSET, SHAS and SDEL are tf-raft's own names for SADD, SISMEMBER and SREM."""
 
     @command

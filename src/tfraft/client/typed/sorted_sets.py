@@ -1,21 +1,21 @@
 """Typed methods for sorted sets; names and order of arguments are those of redis-py."""
 
 from collections.abc import Callable, Collection, Mapping
-from typing import Any, Generic, TypeAlias
+from typing import Any
 
 from tfraft.client.conversion import Pairs, Several, Text, Word, each_of
-from tfraft.client.request import Request, String, command
+from tfraft.client.request import Request, command
 from tfraft.client.typed.options import flags, numbers, search
 from tfraft.client.typed.return_types import as_float_or_none, as_int, as_int_or_none, as_it_is, as_value, as_values
 from tfraft.errors import CommandError
 
-Bound: TypeAlias = float | str
+type Bound = float | str
 """A score, or text such as `(5` for more or less than 5, `-inf` and `+inf`."""
-Convert: TypeAlias = Callable[[float], Any]
+type Convert = Callable[[float], Any]
 """The type of `score_cast_func`, which converts each score in a result."""
 
 
-class SortedSetCommands(Generic[String]):
+class SortedSetCommands[String = Any]:
     """Commands for keys that hold a sorted set: members with scores, in the order of the scores."""
 
     @command
@@ -98,9 +98,10 @@ class SortedSetCommands(Generic[String]):
         bylex: bool = False,
         offset: int | None = None,
         num: int | None = None,
+        use_rev: bool = False,
     ) -> Request[list[Any]]:
         """The members from rank `start` to `end`, including both, or with `byscore` those with such scores, or with
-        `bylex` those with such names; with `withscores` each with its score."""
+        `bylex` those with such names; with `withscores` each with its score. `use_rev` changes no result."""
         words = ["ZRANGE", key, start, end, *flags(byscore=byscore, bylex=bylex, rev=desc), *_limit(offset, num)]
         return _members(words, withscores, score_cast_func)
 

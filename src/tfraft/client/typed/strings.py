@@ -1,10 +1,10 @@
 """Typed methods for strings; names and order of arguments are those of redis-py."""
 
 from enum import Enum
-from typing import Any, Generic
+from typing import Any
 
 from tfraft.client.conversion import Pairs, Several, Text, Word, each_of, pairs_of
-from tfraft.client.request import Request, String, command
+from tfraft.client.request import Request, command
 from tfraft.client.typed.options import Moment, Seconds, choice, expiry, flags, milliseconds, numbers, seconds
 from tfraft.client.typed.return_types import (
     as_bytes,
@@ -28,7 +28,7 @@ def _comparison_options(ifeq: Word | None, ifne: Word | None) -> list[Word]:
     return words
 
 
-class StringCommands(Generic[String]):
+class StringCommands[String = Any]:
     """Commands for keys that hold a string, or a number in decimal digits."""
 
     @command

@@ -45,7 +45,7 @@ class ClientPort:
         self._cluster = cluster
         self._port = port
         self._insecure = insecure
-        self._connections: set[ProtocolDetector] = set()
+        self._connections: "set[ProtocolDetector]" = set()
         self._requests: set[asyncio.Task[None]] = set()
         self._stack = AsyncExitStack()
 

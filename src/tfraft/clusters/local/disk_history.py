@@ -8,7 +8,7 @@ import time
 from collections import deque
 from collections.abc import Iterable, Mapping
 from math import inf
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from tfraft.adapters.state.replay import Replay
 from tfraft.adapters.state.state_manager_wrapper import StateManagerWrapper
@@ -22,12 +22,10 @@ from tfraft.ports import OnSaved, SnapshotStore, StateManager
 from tfraft.support.record import record
 from tfraft.trace.step import Network
 
-T = TypeVar("T")
-
 MAX_CHANGES: Final = 1_000
 
 
-class Timeline(Generic[T]):
+class Timeline[T]:
     """A value with the history of its latest changes."""
 
     def __init__(self, first: T) -> None:

@@ -71,12 +71,12 @@ class ScaledClock:
         """The extra travel time of a message, in real time."""
         return TRAVEL_S * (1 / self.rate - 1)
 
-    def begin(self, timer: "ScaledTimer | AwaitedDisk") -> None:
+    def begin(self, timer: ScaledTimer | AwaitedDisk) -> None:
         """Keep the clock from running past this timer until it has fired or been cancelled."""
         self._timers.add(timer)
         self._stop_at_s = min(self._stop_at_s, timer.due + LATE_S * self.rate)
 
-    def end(self, timer: "ScaledTimer | AwaitedDisk") -> None:
+    def end(self, timer: ScaledTimer | AwaitedDisk) -> None:
         """Do not wait for this timer any more."""
         self._timers.discard(timer)
         next_due = min((other.due for other in self._timers), default=inf)
@@ -99,7 +99,7 @@ class ScaledLoop:
         """Run `callback` in the next turn, or when the node is no longer paused."""
         self._loop.call_soon(self._run, callback, *args)
 
-    def call_at(self, when: float, callback: Callable[..., object], *args: object) -> "ScaledTimer":
+    def call_at(self, when: float, callback: Callable[..., object], *args: object) -> ScaledTimer:
         """Run `callback` when the nodes' clock shows `when`."""
         timer = ScaledTimer(self._clock, when, lambda: self._run(callback, *args))
         timer.wait()

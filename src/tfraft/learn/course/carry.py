@@ -57,7 +57,7 @@ def parse_or_empty(code: str) -> ast.Module:
     """The syntax tree. It is empty if the code has syntax errors, so such code is carried forward unchanged."""
     try:
         return ast.parse(code)
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return ast.Module([], [])
 
 

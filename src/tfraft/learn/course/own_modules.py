@@ -65,7 +65,7 @@ def files_imported_by(path: Path) -> list[Path]:
     try:
         packages = {name.partition(".")[0] for name in _helpers_of(outline_of(path), folder)}
         return [file for name in sorted(packages) for file in _files_of(name, folder)]
-    except (OSError, SyntaxError, ValueError, RecursionError, MemoryError):
+    except OSError, SyntaxError, ValueError, RecursionError, MemoryError:
         return []
     finally:
         sys.path[:] = search_path
@@ -206,7 +206,8 @@ def _rebuilt(value: Any, seen: dict[int, tuple[Any, Any]]) -> Any:
         return deepcopy(value)
     if isinstance(parts, str):  # The name of a constant.
         return value
-    create, arguments, state, items, pairs = (*parts, None, None, None)[:5]  # The last three are optional.
+    padded: tuple[Any, ...] = (*parts, None, None, None)  # The last three are optional.
+    create, arguments, state, items, pairs = padded[:5]
     create = _copied(create, seen)
     copy = create(*[_copied(argument, seen) for argument in arguments])
     seen[id(value)] = value, copy  # Objects may refer to each other, as in a doubly linked list.

@@ -20,7 +20,7 @@ class Entry:
     command: str
     servers: tuple[str, ...] | None = None
 
-    def __deepcopy__(self, memo: dict[int, object]) -> "Entry":
+    def __deepcopy__(self, memo: dict[int, object]) -> Entry:
         """The same entry, which never changes. Students' code often saves the whole log."""
         return self
 

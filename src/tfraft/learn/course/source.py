@@ -27,7 +27,7 @@ def source_of(path: Path) -> str:
     return text_of(path.read_bytes(), "replace")
 
 
-def outline_of(path: Path) -> "Outline":
+def outline_of(path: Path) -> Outline:
     """The syntax tree of a Python file. Raises SyntaxError."""
     with warnings.catch_warnings(action="ignore"):
         return Outline(ast.parse(source_of(path), str(path)))

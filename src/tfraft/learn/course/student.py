@@ -178,7 +178,7 @@ class Student:
         self.has_returned: dict[str, bool] = {}
         """For each function that has been called, whether all of its calls have returned."""
 
-    def edited(self) -> "Student":
+    def edited(self) -> Student:
         """The same student with the code that the syntax tree in `outline` has now. Raises SyntaxError."""
         student = copy(self)
         student._code = self._compiled(self.outline.tree)

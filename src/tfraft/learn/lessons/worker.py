@@ -34,7 +34,7 @@ class TabWorker:
 
     def __init__(self, clock: StoppableTime) -> None:
         self._clock = clock
-        self._cluster: TabCluster | None = None
+        self._cluster: "TabCluster | None" = None
         self._tasks: dict[object, asyncio.Task[None]] = {}
         self._incomplete_line = b""
 

@@ -7,12 +7,10 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, field
 from inspect import cleandoc, getattr_static
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from tfraft.learn.museum.disk_scripts import DiskScript
 from tfraft.learn.museum.script import BugScript
-
-Bug = TypeVar("Bug", bound=Callable[..., Any])
 
 OURS: Final = "tf-raft, while it was written"
 """The source of bugs that tf-raft itself has had."""
@@ -68,7 +66,7 @@ class Chapter:
     title: str
     exhibits: dict[str, Exhibit] = field(default_factory=dict)
 
-    def exhibit(
+    def exhibit[Bug: Callable[..., Any]](
         self, owner: Any, name: str, section: str, source: str, script: BugScript | DiskScript
     ) -> Callable[[Bug], Bug]:
         """A decorator that makes an exhibit of a function, which replaces the attribute `name` of `owner`.
@@ -83,7 +81,7 @@ class Chapter:
 
         return register
 
-    def also(self, exhibit: Callable[..., Any], owner: Any, name: str) -> Callable[[Bug], Bug]:
+    def also[Bug: Callable[..., Any]](self, exhibit: Callable[..., Any], owner: Any, name: str) -> Callable[[Bug], Bug]:
         """A decorator for a further function of the bug `exhibit`, which replaces the attribute `name` of `owner`."""
 
         def register(bug: Bug) -> Bug:

@@ -24,7 +24,7 @@ class BugScript:
     settings: NodeSettings = field(default_factory=NodeSettings)
     config: dict[str, Any] = field(default_factory=dict)
 
-    def where(self, **config: Any) -> "BugScript":
+    def where(self, **config: Any) -> BugScript:
         """The same script with additional Raft settings."""
         return replace(self, config={**self.config, **config})
 

@@ -207,7 +207,7 @@ def log_time_waits_for_the_wall_clock(self: LogClock) -> int:
 
 
 @exhibit(Sessions, "snapshot", "§6.3", "etcd 18424", script=a_session_is_in_a_snapshot)
-def sessions_are_not_in_the_snapshot(self: Sessions) -> Generator[bytes, None, None]:
+def sessions_are_not_in_the_snapshot(self: Sessions) -> Generator[bytes]:
     """The table of sessions is part of the replicated state, like the keys. A server that starts from a snapshot
     without it executes repeated requests that the others recognize."""
     kept = self._sessions
@@ -227,7 +227,7 @@ def sessions_stay_what_they_were_when_a_snapshot_comes(self: Sessions, pieces: I
 
 
 @exhibit(Sessions, "snapshot", "§6.3", CLASSIC, script=a_session_is_in_a_snapshot)
-def sessions_in_a_snapshot_are_younger_than_the_state(self: Sessions) -> Generator[bytes, None, None]:
+def sessions_in_a_snapshot_are_younger_than_the_state(self: Sessions) -> Generator[bytes]:
     """The snapshot contains the state of one moment, and the sessions of a later one. A command in between is recorded
     as executed, but is missing from the state."""
     pieces = list(self._machine.snapshot())

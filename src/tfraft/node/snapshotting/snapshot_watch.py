@@ -5,12 +5,10 @@ work.
 """
 
 from collections.abc import Callable
-from typing import Final, TypeVar
+from typing import Final
 
 from tfraft.core.base import Snapshot
 from tfraft.ports import OnSaved, OnSnapshot, SnapshotWriter
-
-T = TypeVar("T")
 
 HANGS_AFTER_S: Final = 10.0
 """The disk counts as hanging after this time. It is far longer than the limit for a save: finishing a snapshot takes
@@ -35,7 +33,7 @@ class SnapshotWatch:
         waited_s = self._time() - self._since
         return waited_s if waited_s >= HANGS_AFTER_S else 0.0
 
-    def wait_for(self, writer: SnapshotWriter, on_done: Callable[[T], None]) -> Callable[[T], None]:
+    def wait_for[T](self, writer: SnapshotWriter, on_done: Callable[[T], None]) -> Callable[[T], None]:
         """Note the start of an operation, and return the callback for its end."""
         self._waiting.add(writer)
         if self._since is None:

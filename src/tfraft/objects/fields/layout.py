@@ -27,7 +27,7 @@ class Layout(msgspec.Struct, omit_defaults=True):
     has_old_names: bool = False
 
     @classmethod
-    def of(cls, field: DeclaredField, form: Form | None, has_old_names: bool) -> "Layout":
+    def of(cls, field: DeclaredField, form: Form | None, has_old_names: bool) -> Layout:
         """The layout of a field that is stored entry by entry."""
         assert field.kind is not None
         return cls(

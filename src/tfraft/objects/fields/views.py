@@ -94,7 +94,7 @@ def _augmented_assignments(code: CodeType) -> set[int]:
 def _in_place_via_copy(function: Callable[[Any, Any], Any]) -> Any:
     """Make an in-place operator method for a mapping, such as `__iadd__`, that works on a real copy."""
 
-    def assign(self: "StoredMapping", other: object) -> Any:
+    def assign(self: StoredMapping, other: object) -> Any:
         self._change_copy(function, other.copy() if isinstance(other, _View) else other)
         return self
 
@@ -352,7 +352,7 @@ class _Items(_MappingView, ItemsView[Any, Any]):
 def _in_place(method: str) -> Any:
     """Make an in-place operator method for a set, such as `__ior__`, that calls the method named `method`."""
 
-    def assign(self: "StoredSet", other: object) -> Any:
+    def assign(self: StoredSet, other: object) -> Any:
         if not isinstance(other, set | frozenset):
             return NotImplemented
         getattr(self, method)(other)
@@ -361,7 +361,7 @@ def _in_place(method: str) -> Any:
     return assign
 
 
-def _common_members(view: "StoredSet", other: Any) -> set[Any]:
+def _common_members(view: StoredSet, other: Any) -> set[Any]:
     return {member for member in other if member in view} if isinstance(other, Set) else set()
 
 

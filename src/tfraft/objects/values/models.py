@@ -49,7 +49,7 @@ class Aliases(NamedTuple):
     read: list[list[Any]]
 
 
-def model_kind(cls: Any) -> "Model | None":
+def model_kind(cls: Any) -> Model | None:
     """The kind for a class of pydantic models; None for any other class."""
     return Model(cls) if hasattr(cls, "__pydantic_validator__") and hasattr(cls, "model_validate_json") else None
 

@@ -103,7 +103,7 @@ class _TypeNode:
 
     `known` has all nodes so far, so that a recursive type reuses them."""
 
-    def __init__(self, types: list[Any], model: Model | None, known: "list[_TypeNode]") -> None:
+    def __init__(self, types: list[Any], model: Model | None, known: list[_TypeNode]) -> None:
         self.types = types
         self.model = model
         self._known = known
@@ -111,7 +111,7 @@ class _TypeNode:
         self.has_renamed = any(map(_has_renamed, types))
         self.has_other_keys = self.has_renamed or bool(model and model.aliases) or any(map(_models_with_aliases, types))
 
-    def inner(self, annotations: list[Any], model: Model | None) -> "_TypeNode":
+    def inner(self, annotations: list[Any], model: Model | None) -> _TypeNode:
         types = [unwrap_type(member)[0] for annotation in annotations for member in members_of(annotation)]
         for node in self._known:
             if node.types == types and node.model is model:
@@ -120,7 +120,7 @@ class _TypeNode:
         return self._known[-1]
 
     @cached_property
-    def members(self) -> "list[_Member]":
+    def members(self) -> list[_Member]:
         return [
             _Member(annotation, self)
             for annotation in self.types
@@ -128,12 +128,12 @@ class _TypeNode:
         ]
 
     @cached_property
-    def values(self) -> "_TypeNode":
+    def values(self) -> _TypeNode:
         """The values of mappings."""
         value_types = [get_args(annotation)[-1] for annotation in self.types if _is_generic(annotation, Mapping)]
         return self.inner(value_types, self.model)
 
-    def item(self, index: int) -> "_TypeNode":
+    def item(self, index: int) -> _TypeNode:
         """An item of an array."""
         index = min(index, self._longest_tuple)
         if index not in self._items:

@@ -48,7 +48,7 @@ class CommandDocs:
     summary: str
     group: str
     usage: str
-    members: "tuple[CommandDocs, ...]" = ()
+    members: tuple[CommandDocs, ...] = ()
     """The subcommands."""
 
 

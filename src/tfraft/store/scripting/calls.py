@@ -65,11 +65,14 @@ class ScriptCalls:
         return {
             "call": self._call,
             "add": self._add,
-            "reply": lambda: self._reply,
+            "reply": self._last_reply,
             "seed": self._seed,
             "check": self._check,
             "set_resp3": self._set_resp3,
         }
+
+    def _last_reply(self) -> bytes | bool:
+        return self._reply
 
     def _seed(self) -> int:
         return self._database.chance(1 << 32)
@@ -160,7 +163,7 @@ class ScriptCalls:
     def _run(self, command: Command, words: list[bytes]) -> bytes:
         return command.run(self._database, words)
 
-    def _find(self, words: list[bytes]) -> "Command | Own | bytes":
+    def _find(self, words: list[bytes]) -> Command | Own | bytes:
         name = words[0].upper()
         own = _OWN.get(name)
         if own is not None:

@@ -18,7 +18,7 @@ class Flags:
     allows_oom: bool = False
 
     @classmethod
-    def of(cls, names: list[bytes]) -> "Flags":
+    def of(cls, names: list[bytes]) -> Flags:
         """The flags of a script or a function that declares these."""
         return cls(is_declared=True, may_write=b"no-writes" not in names, allows_oom=b"allow-oom" in names)
 

@@ -12,7 +12,7 @@ or frame is held in memory.
 from collections.abc import Iterable, Iterator
 from itertools import chain
 from struct import Struct
-from typing import Final, TypeVar
+from typing import Final
 from zlib import crc32
 
 import msgspec
@@ -26,8 +26,6 @@ _FRAME = Struct("<II")
 _ENCODER = msgspec.msgpack.Encoder()
 # Decodes the version before the data that depend on it, to distinguish other formats from damage.
 _HEADER = msgspec.msgpack.Decoder(tuple[bytes, int, msgspec.Raw])
-
-T = TypeVar("T")
 
 
 class SnapshotGivenUp(TfRaftError):
@@ -67,7 +65,9 @@ class StreamReader:
         self.version = 0
         """The version of the stream, once `header` has read it."""
 
-    def header(self, kind: bytes, version: int, decoder: msgspec.msgpack.Decoder[T], *, oldest: int | None = None) -> T:
+    def header[T](
+        self, kind: bytes, version: int, decoder: msgspec.msgpack.Decoder[T], *, oldest: int | None = None
+    ) -> T:
         """The data specific to the kind. Raises ForeignData if the stream has another kind or version.
 
         If `oldest` is given, the versions from `oldest` to `version` are accepted."""
@@ -84,11 +84,11 @@ class StreamReader:
         except msgspec.MsgspecError as error:
             raise _damaged(str(error)) from error
 
-    def rows(self, decoder: msgspec.msgpack.Decoder[list[T] | int]) -> Iterator[T]:
+    def rows[T](self, decoder: msgspec.msgpack.Decoder[list[T] | int]) -> Iterator[T]:
         """All rows of the stream."""
         return chain.from_iterable(self.batches(decoder))
 
-    def batches(self, decoder: msgspec.msgpack.Decoder[list[T] | int]) -> Iterator[list[T]]:
+    def batches[T](self, decoder: msgspec.msgpack.Decoder[list[T] | int]) -> Iterator[list[T]]:
         """All rows of the stream, one frame at a time."""
         count = 0
         while isinstance(batch := self._decode(decoder), list):
@@ -107,7 +107,7 @@ class StreamReader:
         if any(self.rest()):
             raise _damaged("there are bytes after its end")
 
-    def _decode(self, decoder: msgspec.msgpack.Decoder[T]) -> T:
+    def _decode[T](self, decoder: msgspec.msgpack.Decoder[T]) -> T:
         length, checksum = _FRAME.unpack(self._take(_FRAME.size))
         body = self._take(length)
         if crc32(body) != checksum:

@@ -40,7 +40,7 @@ class Bucket:
         untracked(self.values)
         return value
 
-    def copy(self) -> "Bucket":
+    def copy(self) -> Bucket:
         """A copy that can be changed independently."""
         return Bucket(self.values.copy(), self.deadlines.copy() if self.deadlines else NO_DEADLINES)
 

@@ -27,7 +27,7 @@ class Deadlines:
         self._earliest_ms: dict[int, int] = {}
         """The deadline in the valid item of each bucket, by position. Other items in the heap are skipped."""
 
-    def __copy__(self) -> "Deadlines":
+    def __copy__(self) -> Deadlines:
         copy = Deadlines()
         copy._heap = self._heap.copy()
         copy._earliest_ms = self._earliest_ms.copy()

@@ -71,7 +71,7 @@ class Deliveries:
         self.holders: dict[Place, dict[bytes, set[bytes]]] = {}
         """For each key, the tickets by the members that were taken for them. It contains no empty dicts or sets."""
 
-    def copy(self) -> "Deliveries":
+    def copy(self) -> Deliveries:
         """A copy that can be changed independently."""
         copy = Deliveries()
         copy.by_ticket = self.by_ticket.copy()

@@ -247,7 +247,7 @@ class Keyspace:
 
     # --- All keys at once ---
 
-    def exchange(self, other: "Keyspace") -> None:
+    def exchange(self, other: Keyspace) -> None:
         """Exchange all keys with `other`.
 
         Each database keeps its number, so that commands in the same log entry continue with the right one."""

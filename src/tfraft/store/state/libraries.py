@@ -56,7 +56,7 @@ class Libraries:
         self.by_function: MutableMapping[bytes, tuple[Library, LibraryFunction]] = {}
         """Each function with its library, by its name in lower case."""
 
-    def draft(self) -> "Libraries":
+    def draft(self) -> Libraries:
         """A copy that is valid until these libraries change. It takes the same time however many there are."""
         draft = Libraries()
         if self.by_name:

@@ -62,7 +62,7 @@ class Waiters:
         self._original: dict[Place, Queues] = {}
         """In a draft, the queues of the real state. They must be copied before they change."""
 
-    def draft(self) -> "Waiters":
+    def draft(self) -> Waiters:
         """A copy that is valid until this object changes. It copies only the queues that it changes."""
         draft = Waiters()
         draft.by_ticket = self.by_ticket.copy()

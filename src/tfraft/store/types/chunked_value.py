@@ -5,12 +5,10 @@ A snapshot contains such a value as one or more parts, each of them bytes in a f
 
 from abc import abstractmethod
 from collections.abc import Callable, Iterable, Iterator
-from typing import ClassVar, Final, Self, TypeVar
+from typing import ClassVar, Final, Self
 
 PART_BYTES: Final = 64 * 1024
 """Approximate size of a part."""
-
-T = TypeVar("T")
 
 
 class ChunkedValue:
@@ -67,7 +65,7 @@ class ChunkedValue:
         """Free the memory of a value that is not used any more, in steps of several thousand members."""
 
 
-def divide(members: Iterable[T], size: Callable[[T], int]) -> Iterator[list[T]]:
+def divide[T](members: Iterable[T], size: Callable[[T], int]) -> Iterator[list[T]]:
     """Divide `members` into lists of about PART_BYTES, given the size of a member in bytes."""
     part: list[T] = []
     part_bytes = 0

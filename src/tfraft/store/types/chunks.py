@@ -9,18 +9,17 @@ from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import accumulate, chain, islice
 from operator import itemgetter
-from typing import Any, Final, Generic, TypeVar, cast
+from typing import Any, Final, cast
 
 from tfraft.store.types.untracking import untracked
 
 MAX_ITEMS: Final = 1024
 """A chunk that exceeds this size is split in halves."""
 
-T = TypeVar("T")
 _last: Final[Callable[[list[Any]], Any]] = itemgetter(-1)
 
 
-class _Chunk(list[T]):
+class _Chunk[T](list[T]):
     """Some consecutive items. Only the sequence whose `_owner` is this `owner` may change them."""
 
     __slots__ = ("owner",)
@@ -28,7 +27,7 @@ class _Chunk(list[T]):
     owner: object
 
 
-class Chunks(Generic[T]):
+class Chunks[T: Any]:
     """A sequence of items. Methods that are only for sorted sequences say so; their items must have an order."""
 
     __slots__ = ("_chunks", "_ends", "_owner", "size")
@@ -65,7 +64,7 @@ class Chunks(Generic[T]):
         chunk, offset = self._locate(index)
         self._writable_chunk(chunk)[offset] = item
 
-    def copy(self) -> "Chunks[T]":
+    def copy(self) -> Chunks[T]:
         """A copy that can be changed independently."""
         copy: Chunks[T] = Chunks()
         copy._chunks += self._chunks
@@ -258,7 +257,7 @@ class Chunks(Generic[T]):
         """The items of a sorted sequence that are less than `item`, backwards. It must not change meanwhile."""
         chunk = self._chunk_of(item)
         if chunk == len(self._chunks):
-            return reversed(self)
+            return cast("Iterator[T]", reversed(self))
         items: Any = self._chunks[chunk]
         return self._backwards(chunk, bisect_left(items, item))
 
@@ -273,8 +272,7 @@ class Chunks(Generic[T]):
 
     def _chunk_of(self, item: T) -> int:
         """The first chunk whose last item is not less than `item`; the number of chunks if there is none."""
-        wanted: Any = item
-        return bisect_left(self._chunks, wanted, key=_last)
+        return bisect_left(self._chunks, item, key=_last)
 
     # --- Chunks ---
 
@@ -363,11 +361,11 @@ class Chunks(Generic[T]):
         return self._ends
 
 
-def _offsets_of(item: T, chunk: list[T]) -> list[int]:
+def _offsets_of[T](item: T, chunk: list[T]) -> list[int]:
     return [offset for offset, other in enumerate(chunk) if other == item]
 
 
-def release(pieces: list[list[T]]) -> Iterator[None]:
+def release[T](pieces: list[list[T]]) -> Iterator[None]:
     """Free the memory of what `Chunks.delete` has returned, in steps of several thousand items."""
     while pieces:
         del pieces[-4:]

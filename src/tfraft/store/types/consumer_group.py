@@ -41,7 +41,7 @@ class ConsumerGroup:
         self._by_consumer: Chunks[tuple[bytes, int]] = Chunks()
         """The consumer and the ID of each pending entry, sorted."""
 
-    def copy(self) -> "ConsumerGroup":
+    def copy(self) -> ConsumerGroup:
         """A copy that can be changed independently."""
         copy = ConsumerGroup(self.last_id, self.entries_read)
         copy.consumers = untracked(self.consumers.copy())

@@ -47,7 +47,7 @@ class ExpiringHashValue(HashValue):
         self.deadlines.remove(name)
         return super().pop(name, default)
 
-    def copy(self) -> "ExpiringHashValue":
+    def copy(self) -> ExpiringHashValue:
         return ExpiringHashValue(self, self.deadlines.copy()).with_index_of(self)
 
     def deadline_of(self, name: bytes) -> int | None:

@@ -27,7 +27,7 @@ class FieldDeadlines:
     def __init__(self) -> None:
         self._keys = SortedSetValue()
 
-    def __copy__(self) -> "FieldDeadlines":
+    def __copy__(self) -> FieldDeadlines:
         copy = FieldDeadlines()
         copy._keys = self._keys.copy()
         return copy

@@ -65,7 +65,7 @@ class MemberIndex:
                 self._size += 1
         self.changed_names = ()
 
-    def copy(self, *, is_draft: bool = False) -> "MemberIndex":
+    def copy(self, *, is_draft: bool = False) -> MemberIndex:
         """A copy that can be changed independently. If it `is_draft`, it is valid only until this one changes."""
         copy = MemberIndex.__new__(MemberIndex)
         copy._parts = untracked(self._parts.copy())

@@ -18,7 +18,7 @@ _LARGE: Final = 10_000
 
 class _Items(ItemsView[bytes, float]):
     __slots__ = ()
-    _mapping: "ScoreTable"
+    _mapping: ScoreTable
 
     def __iter__(self) -> Iterator[tuple[bytes, float]]:
         return chain.from_iterable(part.items() for part in self._mapping._parts)
@@ -77,7 +77,7 @@ class ScoreTable(Mapping[bytes, float]):
             self._size -= 1
         return score
 
-    def copy(self) -> "ScoreTable":
+    def copy(self) -> ScoreTable:
         """A copy that can be changed independently."""
         copy = ScoreTable()
         copy._parts[:] = self._parts

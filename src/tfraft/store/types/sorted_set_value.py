@@ -42,14 +42,14 @@ class _Tables:
         self.order = order
 
     @classmethod
-    def of(cls, pairs: list[ScoredMember]) -> "_Tables":
+    def of(cls, pairs: list[ScoredMember]) -> _Tables:
         """The tables for sorted `pairs`."""
         return cls(ScoreTable({member: score for score, member in pairs}), Chunks(pairs))
 
-    def copy(self) -> "_Tables":
+    def copy(self) -> _Tables:
         return _Tables(self.scores.copy(), self.order.copy()).kept()
 
-    def kept(self) -> "_Tables":
+    def kept(self) -> _Tables:
         """These tables, hidden from the garbage collector. That would not pay for the temporary tables of a packed
         set."""
         self.scores.untrack()

@@ -11,9 +11,7 @@ Python tracks a dict again whenever a container is put into it, or another dict 
 import ctypes
 from collections.abc import Callable
 from gc import is_tracked
-from typing import Any, Final, TypeVar
-
-T = TypeVar("T")
+from typing import Any, Final
 
 
 def _function_in(library: Any) -> Callable[[object], object]:
@@ -27,7 +25,7 @@ def _function_in(library: Any) -> Callable[[object], object]:
 _untrack: Final = _function_in(ctypes.pythonapi)
 
 
-def untracked(value: T) -> T:
+def untracked[T](value: T) -> T:
     """The same object, no longer tracked. It would never be freed if it became part of a reference cycle."""
     if is_tracked(value):
         _untrack(value)

@@ -7,7 +7,7 @@ whatever Python's hash seed. No value with members is empty, except a stream: re
 
 from collections.abc import Collection, Mapping
 from itertools import filterfalse
-from typing import ClassVar, Final, Self, TypeVar, assert_never, cast
+from typing import ClassVar, Final, Self, assert_never, cast
 
 from tfraft.store.long_string import LongString, StringValue
 from tfraft.store.types import member_index
@@ -21,10 +21,8 @@ from tfraft.store.types.untracking import untracked
 MAX_KEY_BYTES = 64 * 1024
 MAX_VALUE_BYTES = 8 * 1024 * 1024
 
-V = TypeVar("V")
 
-
-class NamedMembers(dict[bytes, V]):
+class NamedMembers[V](dict[bytes, V]):
     """The base of hashes and sets. Call `will_change` before members are added or removed."""
 
     __slots__ = ("__dict__",)  # A slot for the index would need an `__init__`, which is slow.
@@ -53,7 +51,7 @@ class NamedMembers(dict[bytes, V]):
         self.update(members)
         untracked(self)
 
-    def with_index_of(self, other: "NamedMembers[V]", *, is_draft: bool = False) -> Self:
+    def with_index_of(self, other: NamedMembers[V], *, is_draft: bool = False) -> Self:
         """This value, with a copy of the index of another one that has the same members."""
         if other.index is not None:
             self.index = other.index.copy(is_draft=is_draft)
@@ -70,7 +68,7 @@ class HashValue(NamedMembers[bytes]):
     replace = dict.__setitem__
     """Set the value of a field, which keeps its deadline (see `expiring_hash.py`)."""
 
-    def copy(self) -> "HashValue":
+    def copy(self) -> HashValue:
         """A copy with the same fields."""
         return HashValue(self).with_index_of(self)
 
@@ -82,7 +80,7 @@ class SetValue(NamedMembers[None]):
 
     type_name: ClassVar[bytes] = b"set"
 
-    def copy(self) -> "SetValue":
+    def copy(self) -> SetValue:
         """A copy with the same members."""
         return SetValue(self).with_index_of(self)
 

@@ -1,6 +1,5 @@
 """Clocks of the system."""
 
-import sys
 import threading
 import time
 from collections.abc import Callable
@@ -8,10 +7,6 @@ from functools import partial
 from typing import Final
 
 from tfraft.support.system.platforms import HAS_PROCESSES
-
-exact_s: Final = time.perf_counter if sys.platform == "win32" else time.monotonic
-"""A monotonic clock without coarse steps. Before Python 3.13, `time.monotonic` on Windows moves in steps of 15.6 ms,
-which is more than the safety margin of a lease."""
 
 
 def processor_clock() -> Callable[[], float]:

@@ -10,10 +10,7 @@ import sys
 from collections.abc import Callable, Coroutine
 from contextlib import AbstractContextManager, nullcontext
 from functools import wraps
-from typing import Any, Final, ParamSpec, TypeVar
-
-P = ParamSpec("P")
-T = TypeVar("T")
+from typing import Any, Final
 
 CANCELLED_WAIT_S: Final = 5.0
 """How long a cancelled caller waits. If closing takes longer, as with a disk that hangs, it continues on its own."""
@@ -22,7 +19,7 @@ _tasks: Final[set[asyncio.Task[Any]]] = set()
 """The event loop itself keeps only weak references to tasks."""
 
 
-def start_closing(close: Callable[[], Coroutine[Any, Any, T]]) -> asyncio.Task[T]:
+def start_closing[T](close: Callable[[], Coroutine[Any, Any, T]]) -> asyncio.Task[T]:
     """Run `close` in a task, for which the caller need not wait."""
     task = asyncio.create_task(close(), name="tf-raft closing")
     _tasks.add(task)
@@ -30,7 +27,7 @@ def start_closing(close: Callable[[], Coroutine[Any, Any, T]]) -> asyncio.Task[T
     return task
 
 
-def uninterruptible(work: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, Coroutine[Any, Any, T]]:
+def uninterruptible[**P, T](work: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, Coroutine[Any, Any, T]]:
     """A decorator for closing, and for what must end before closing. A cancellation is raised only after `work`."""
 
     @wraps(work)

@@ -63,7 +63,7 @@ class ListeningSocket(socket.socket):
     Servers, also those of asyncio, ignore a `ConnectionAbortedError`. They log other errors, and may pause."""
 
     @classmethod
-    def at(cls, host: str, port: int, family: int, backlog: int) -> "ListeningSocket":
+    def at(cls, host: str, port: int, family: int, backlog: int) -> ListeningSocket:
         """Listen at this address. Raises OSError if that is impossible."""
         sock = socket.create_server((host, port), family=family, backlog=backlog)
         # asyncio sets TCP_NODELAY only for connections whose protocol is named.

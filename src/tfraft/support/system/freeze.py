@@ -7,9 +7,7 @@ import asyncio
 from collections import deque
 from collections.abc import Callable
 from functools import partial
-from typing import Any, Final, TypeVar, cast
-
-Handle = TypeVar("Handle", bound=asyncio.Handle)
+from typing import Any, Final, cast
 
 MAX_HELD_INPUTS: Final = 16_384
 """Older input is dropped. Peers send heartbeats for as long as the freeze lasts."""
@@ -80,7 +78,7 @@ class _FreezableLoop:
     def call_at(self, when: float, callback: Callable[..., object], *args: Any) -> asyncio.TimerHandle:
         return self._schedule(partial(self._loop.call_at, when), callback, args)
 
-    def _schedule(
+    def _schedule[Handle: asyncio.Handle](
         self, schedule: Callable[..., Handle], callback: Callable[..., object], args: tuple[Any, ...]
     ) -> Handle:
         def run() -> None:
@@ -90,8 +88,8 @@ class _FreezableLoop:
         handle = schedule(self._freeze.run, run)
         return handle
 
-    def create_future(self) -> "asyncio.Future[Any]":
+    def create_future(self) -> asyncio.Future[Any]:
         return self._loop.create_future()
 
-    def create_task(self, coro: Any, **options: Any) -> "asyncio.Task[Any]":
+    def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
         return self._loop.create_task(coro, **options)

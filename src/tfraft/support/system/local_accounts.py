@@ -20,9 +20,9 @@ import socket
 import sys
 from functools import cache
 from struct import Struct
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
-Address: TypeAlias = tuple[str, int]
+type Address = tuple[str, int]
 """An IP address and a port."""
 
 _NETLINK_SOCK_DIAG: Final = 4

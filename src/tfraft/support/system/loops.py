@@ -7,29 +7,19 @@ import sys
 import threading
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
-from time import get_clock_info
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
-from tfraft.support.system.clocks import exact_s
 from tfraft.support.system.connections import UnlimitedSelector
-
-T = TypeVar("T")
 
 
 class WindowsLoop(asyncio.SelectorEventLoop):
     """The event loop for Windows, based on `select`.
 
     The default loop of Windows stops listening after a client's early reset (python/cpython#93821), and has no
-    `add_reader`. Ctrl-C does not interrupt `select`, so this loop makes signals write to a socket.
-
-    This loop also has an exact clock. asyncio runs timers early by the resolution of its clock, which for
-    `time.monotonic` is 15.6 ms on Windows: shorter pauses would not happen at all."""
-
-    time = staticmethod(exact_s)
+    `add_reader`. Ctrl-C does not interrupt `select`, so this loop makes signals write to a socket."""
 
     def __init__(self) -> None:
         super().__init__(UnlimitedSelector())
-        self._clock_resolution = get_clock_info("perf_counter").resolution
         self._wakeup_sockets: tuple[socket.socket, ...] = ()
         if threading.current_thread() is threading.main_thread():
             self._wake_up_on_signals()
@@ -60,7 +50,7 @@ def _discard_input(sock: socket.socket) -> None:
 LOOP_FACTORY: Final[Callable[[], asyncio.AbstractEventLoop] | None] = WindowsLoop if sys.platform == "win32" else None
 
 
-def run(work: Coroutine[Any, Any, T]) -> T:
+def run[T](work: Coroutine[Any, Any, T]) -> T:
     """Like `asyncio.run`, with a loop that can serve ports on every system."""
     with asyncio.Runner(loop_factory=LOOP_FACTORY) as runner:
         return runner.run(work)

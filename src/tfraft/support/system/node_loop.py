@@ -4,17 +4,15 @@ import asyncio
 import socket
 import sys
 from collections.abc import Coroutine
-from typing import Any, TypeVar
+from time import monotonic
+from typing import Any
 
-from tfraft.support.system.clocks import exact_s
 from tfraft.support.system.threads import in_thread
 
 if sys.platform == "win32":
     from tfraft.support.system.loops import WindowsLoop as Loop
 else:
     from uvloop import Loop
-
-T = TypeVar("T")
 
 
 class NodeLoop(Loop):
@@ -24,7 +22,7 @@ class NodeLoop(Loop):
     `time()` is called for every message and every iteration. It is the clock function itself, because a Python method
     around it would take longer than reading the clock."""
 
-    time = staticmethod(exact_s)
+    time = staticmethod(monotonic)
 
     async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
         """Resolve the name in a Python thread. Once libuv has started its own threads, a forked child crashes when it
@@ -32,7 +30,7 @@ class NodeLoop(Loop):
         return await in_thread(socket.getaddrinfo, host, port, **options)
 
 
-def run(work: Coroutine[Any, Any, T]) -> T:
+def run[T](work: Coroutine[Any, Any, T]) -> T:
     """Run `work` to its end on a `NodeLoop`, and return its result."""
     with asyncio.Runner(loop_factory=NodeLoop) as runner:
         return runner.run(work)

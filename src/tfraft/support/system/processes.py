@@ -17,14 +17,14 @@ if sys.platform == "win32":
     from tfraft.support.system import windows_processes
 
 
-def start_child(words: Sequence[str], **options: Any) -> "subprocess.Popen[bytes]":
+def start_child(words: Sequence[str], **options: Any) -> subprocess.Popen[bytes]:
     """Start a process, with the `options` of `Popen`. On Windows, the child ends whenever this process ends."""
     if sys.platform == "win32":
         return windows_processes.JobProcess(words, **options)
     return subprocess.Popen(words, start_new_session=True, **options)
 
 
-def kill_descendants(child: "subprocess.Popen[bytes]") -> None:
+def kill_descendants(child: subprocess.Popen[bytes]) -> None:
     """Kill a process from `start_child`, and all that it has started, as far as that is possible."""
     with suppress(OSError):
         if sys.platform == "win32":

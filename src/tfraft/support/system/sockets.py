@@ -20,7 +20,7 @@ def has_abstract_sockets() -> bool:
     try:
         with socket.socket(socket.AF_UNIX) as probe:
             probe.bind(f"\0tf-raft probe {os.urandom(8).hex()}")
-    except (OSError, AttributeError):
+    except OSError, AttributeError:
         return False
     return True
 

@@ -11,13 +11,9 @@ from collections.abc import Callable
 from concurrent.futures import Future
 from contextvars import copy_context
 from functools import partial
-from typing import ParamSpec, TypeVar
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
-async def in_thread(work: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
+async def in_thread[**P, T](work: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
     """Like `asyncio.to_thread`, but it works until the process ends."""
     call = partial(copy_context().run, partial(work, *args, **kwargs))
     try:
@@ -29,7 +25,7 @@ async def in_thread(work: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) 
     return await result
 
 
-def fulfil(future: Future[T], work: Callable[[], T]) -> None:
+def fulfil[T](future: Future[T], work: Callable[[], T]) -> None:
     """Give `future` the result or the error of `work`. Does nothing if it has been cancelled."""
     if future.set_running_or_notify_cancel():
         try:
@@ -38,10 +34,10 @@ def fulfil(future: Future[T], work: Callable[[], T]) -> None:
             future.set_exception(error)
 
 
-def _without_pool(work: Callable[[], T]) -> Future[T]:
+def _without_pool[T](work: Callable[[], T]) -> Future[T]:
     future: Future[T] = Future()
     try:
         threading.Thread(target=fulfil, args=(future, work)).start()
-    except RuntimeError:  # Python 3.12 starts no threads for exit handlers, in which a node closes its files.
+    except RuntimeError:  # Python starts no threads while it finalizes.
         fulfil(future, work)
     return future

@@ -32,7 +32,7 @@ def is_other_device(stream: IO[Any]) -> bool:
 def _handle_of(stream: IO[Any] | None) -> HANDLE | None:
     try:
         return None if stream is None else HANDLE(msvcrt.get_osfhandle(stream.fileno()))
-    except (OSError, ValueError, AttributeError):  # It is closed, or not a file.
+    except OSError, ValueError, AttributeError:  # It is closed, or not a file.
         return None
 
 

@@ -23,9 +23,7 @@ from ctypes.wintypes import DWORD, HANDLE, LPCWSTR, LPVOID
 from pathlib import Path
 from tempfile import TemporaryFile
 from threading import RLock
-from typing import Final, TypeVar
-
-T = TypeVar("T")
+from typing import Final
 
 _GENERIC_READ: Final = 0x8000_0000
 _GENERIC_WRITE: Final = 0x4000_0000
@@ -58,7 +56,7 @@ _locks: Final[dict[int, RLock]] = {}
 """The lock of each descriptor. Descriptor numbers are reused, so the table stays small."""
 
 
-def _retry_while_in_use(call: Callable[[], T]) -> T:
+def _retry_while_in_use[T](call: Callable[[], T]) -> T:
     """Repeat a call while a virus scanner, an indexer or an editor has the file open."""
     ends_s = time.monotonic() + _RETRY_TIMEOUT_S
     while time.monotonic() < ends_s:

@@ -21,7 +21,7 @@ _MAX_POOL_ON_WINDOWS: Final = 61
 
 
 @contextmanager
-def running_worker(words: Sequence[str], **options: Any) -> Iterator["subprocess.Popen[bytes]"]:
+def running_worker(words: Sequence[str], **options: Any) -> Iterator[subprocess.Popen[bytes]]:
     """A process that is killed after the block. Except on Windows, Ctrl-Z and the end of the terminal reach it, too."""
     start = start_child if IS_WINDOWS else subprocess.Popen
     with start(words, **options) as process:

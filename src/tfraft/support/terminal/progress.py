@@ -23,7 +23,7 @@ class ProgressDisplay:
     def __init__(self, *, is_logged: bool = False) -> None:
         self.has_terminal = sys.stderr is not None and sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
         self._is_logged = is_logged
-        self._bar: Progress | None = None
+        self._bar: "Progress | None" = None
         self._next_at = 0.0
 
     def __enter__(self) -> Self:

@@ -95,7 +95,7 @@ class ChaosClient:
             async with asyncio.timeout(self._behaviour.timeout_s):
                 replies = await connection.execute(mode + requests, 1 + count)
                 return outcome_of(replies[-1])
-        except (TimeoutError, Unavailable):
+        except TimeoutError, Unavailable:
             return NO_REPLY
 
     async def _pause_after(self, outcome: ReplyOutcome) -> None:

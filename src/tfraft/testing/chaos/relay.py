@@ -128,7 +128,7 @@ class Relay:
             async with asyncio.TaskGroup() as group:
                 group.create_task(self._pump(first_bytes, reader, server_writer, to_server))
                 group.create_task(self._pump(b"", server_reader, writer, to_caller))
-        except* (OSError, RuntimeError):
+        except* OSError, RuntimeError:
             pass  # One end has closed the connection (uvloop raises RuntimeError then), so we close the other.
         finally:
             if server_writer is not None:

@@ -56,8 +56,7 @@ async def run_scenario(plan: ChaosPlan, directory: Path, scenario: Scenario) -> 
         recorder = RunRecorder()
         async with under_load(plan, cluster, recorder):
             try:
-                # Before Python 3.11.3, a task group that fails breaks all later timeouts of its task.
-                await asyncio.ensure_future(scenario(cluster, recorder))
+                await scenario(cluster, recorder)
                 recovery_s = await measure_recovery_s(cluster, recorder)
             except* Unavailable as errors:
                 broken += [str(error) for error in flattened(errors)]

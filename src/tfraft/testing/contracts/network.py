@@ -22,14 +22,14 @@ PENDING_REQUEST_S = DEADLINE_S / 2
 """How long a request may take to end after its server or its connection has closed."""
 
 
-async def started(network: "NetworkContract", handler: Recorder, address: str = "") -> Server:
+async def started(network: NetworkContract, handler: Recorder, address: str = "") -> Server:
     """Create and start a server that passes what it receives to `handler`."""
     server = network.server(address)
     await server.start(handler)
     return server
 
 
-async def unused_address(network: "NetworkContract") -> str:
+async def unused_address(network: NetworkContract) -> str:
     """An address without a server: one has just stopped there."""
     server = await started(network, Recorder())
     await server.stop()
@@ -37,7 +37,7 @@ async def unused_address(network: "NetworkContract") -> str:
 
 
 @asynccontextmanager
-async def connected(network: "NetworkContract", handler: Recorder) -> AsyncIterator[tuple[Server, PeerConnection]]:
+async def connected(network: NetworkContract, handler: Recorder) -> AsyncIterator[tuple[Server, PeerConnection]]:
     """A running server and a connection to it; both are closed at the end."""
     server = await started(network, handler)
     peer = network.connect("n2", server.address)
@@ -48,7 +48,7 @@ async def connected(network: "NetworkContract", handler: Recorder) -> AsyncItera
         await server.stop()
 
 
-async def expect_timeout(request: "asyncio.Task[Answer]", method: str) -> None:
+async def expect_timeout(request: asyncio.Task[Answer], method: str) -> None:
     """Fail, with the rule, unless the call of `method` has ended this pending request."""
     rule = f"{method} must end each pending request at once, with Answer(AnswerStatus.TIMEOUT)"
     await asyncio.wait([request], timeout=PENDING_REQUEST_S)

@@ -8,7 +8,6 @@ import threading
 from collections.abc import Awaitable, Callable
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 import pytest
 
@@ -19,8 +18,6 @@ from tfraft.errors import CorruptSnapshot, StorageFailed, TfRaftError
 from tfraft.ports import SnapshotStore, SnapshotWriter
 from tfraft.testing.contracts.damage import each_damage
 from tfraft.testing.recorder import answer_of
-
-T = TypeVar("T")
 
 NewStore = Callable[[], SnapshotStore]
 """Creates a store for the next run of the same server, on the same disk."""
@@ -60,7 +57,7 @@ async def read(store: SnapshotStore, snapshot: Snapshot, offset: int, size: int)
     return await answer_of(partial(store.read, snapshot, offset, size))
 
 
-def run(new_store: NewStore, use: Callable[[SnapshotStore], Awaitable[T]]) -> tuple[Snapshot | None, T]:
+def run[T](new_store: NewStore, use: Callable[[SnapshotStore], Awaitable[T]]) -> tuple[Snapshot | None, T]:
     """Simulate one run of a server: load a new store, call `use`, and close the store.
 
     Returns the snapshot that was loaded, and the result of `use`."""

@@ -2,12 +2,9 @@
 
 from collections.abc import Callable
 from math import ceil
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-def minimize(items: tuple[T, ...], is_sufficient: Callable[[tuple[T, ...]], bool]) -> tuple[T, ...]:
+def minimize[T](items: tuple[T, ...], is_sufficient: Callable[[tuple[T, ...]], bool]) -> tuple[T, ...]:
     """A subset of `items` for which `is_sufficient` is true, and from which no single item can be removed.
 
     The algorithm is ddmin (Zeller and Hildebrandt, 2002)."""

@@ -109,7 +109,7 @@ def _collection(bracket: str, inside: list[Any], text: str, end: int) -> list[An
         return inside
     try:
         return dict(zip(inside[::2], inside[1::2], strict=True))
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise SettingError(f"a map in line {_line(text, end)} has keys without values, or lists for keys") from None
 
 

@@ -136,7 +136,7 @@ def run_until_cut(files: VirtualFiles) -> int:
         for step in RUN:
             server.take(step)
             done += 1
-    except (PowerCut, TfRaftError):
+    except PowerCut, TfRaftError:
         if files.steps_left > 0:
             raise
     return done

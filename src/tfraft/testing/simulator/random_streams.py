@@ -9,9 +9,6 @@ from collections.abc import Callable, Sequence
 from hashlib import blake2b
 from math import log
 from random import Random
-from typing import TypeVar
-
-T = TypeVar("T")
 
 Draw = Callable[[], float]
 """Returns the next number of a stream, in [0, 1)."""
@@ -43,12 +40,12 @@ class RandomStreams:
         return int.from_bytes(blake2b(text.encode(), digest_size=8).digest(), "big")
 
 
-def pick(draw: Draw, options: Sequence[T]) -> T:
+def pick[T](draw: Draw, options: Sequence[T]) -> T:
     """A random element of `options`."""
     return options[int(draw() * len(options))]
 
 
-def sample(draw: Draw, options: Sequence[T], count: int) -> list[T]:
+def sample[T](draw: Draw, options: Sequence[T], count: int) -> list[T]:
     """`count` different random elements of `options`, or all of them if there are fewer."""
     left = list(options)
     return [left.pop(int(draw() * len(left))) for _ in range(min(count, len(left)))]

@@ -16,7 +16,7 @@ class Violation(AssertionError):
         """The sentence that follows the facts in reports. A rule's name alone would read as if the rule had held."""
         return f'This breaks the rule "{self.rule}".'
 
-    def __reduce__(self) -> tuple[type["Violation"], tuple[str, str]]:
+    def __reduce__(self) -> tuple[type[Violation], tuple[str, str]]:
         return Violation, (self.rule, self.facts)
 
 

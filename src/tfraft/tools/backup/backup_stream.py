@@ -10,7 +10,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.server.health.cluster_status import ClusterStatus
 from tfraft.version import __version__
 
-Parts = AsyncGenerator[Snapshot | bytes, None]
+Parts = AsyncGenerator[Snapshot | bytes]
 """The description of a snapshot, then its bytes."""
 
 
@@ -28,7 +28,7 @@ async def read_description(parts: Parts, cluster_id: str, server_id: ServerId) -
     return Backup(cluster_id, server_id, int(time.time() * 1000), __version__, snapshot)
 
 
-async def backup_bytes(backup: Backup, parts: Parts) -> AsyncGenerator[bytes, None]:
+async def backup_bytes(backup: Backup, parts: Parts) -> AsyncGenerator[bytes]:
     """The bytes of the backup file: a header, the remaining `parts`, and a footer."""
     yield encode_header(backup)
     async with aclosing(parts):

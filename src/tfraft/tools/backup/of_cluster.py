@@ -10,7 +10,7 @@ from tfraft.server.health.cluster_status import ClusterStatus
 from tfraft.tools.backup.backup_stream import backup_bytes, followers_first, read_description
 
 
-async def stream_backup(cluster: Cluster) -> tuple[Backup, AsyncGenerator[bytes, None]]:
+async def stream_backup(cluster: Cluster) -> tuple[Backup, AsyncGenerator[bytes]]:
     """Start a backup; returns its description, once a server has taken the snapshot, and the bytes of its file.
 
     Followers are asked first. Raises `Unavailable` if no server can provide it. The byte stream also raises

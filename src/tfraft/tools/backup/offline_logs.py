@@ -300,7 +300,7 @@ def readable_entry(index: int, term: int, kind: EntryKind, data: bytes, place: s
                 return ReadableEntry(index, term, name, _members(Configuration.decode(data)), place=place)
             case _:
                 return plain
-    except (TfRaftError, ValueError, LookupError, TypeError, AttributeError):
+    except TfRaftError, ValueError, LookupError, TypeError, AttributeError:
         return plain
 
 

@@ -112,7 +112,7 @@ class LoadConnection(asyncio.Protocol):
                 self._loop.call_later(_ERROR_PAUSE_S, self._fill)
             else:
                 self._fill()
-        except (hiredis.ProtocolError, IndexError):  # IndexError: a reply without a request.
+        except hiredis.ProtocolError, IndexError:  # IndexError: a reply without a request.
             self.close(NOT_REDIS, perf_counter())
 
     # --- Requests and answers ---
@@ -200,7 +200,7 @@ class LoadClient:
             try:
                 async with asyncio.timeout(CONNECT_WAIT_S):
                     connection = await self._open(address)
-            except (OSError, Unavailable):  # TimeoutError is an OSError.
+            except OSError, Unavailable:  # TimeoutError is an OSError.
                 connection = None
             if connection is not None and not connection.lost.done():
                 self.connection = connection

@@ -42,7 +42,7 @@ class LatencyHistogram:
         if us > self.longest_us:
             self.longest_us = us
 
-    def add(self, other: "LatencyHistogram") -> None:
+    def add(self, other: LatencyHistogram) -> None:
         """Add all values of `other`."""
         for bucket, count in other._counts.items():
             self._counts[bucket] += count

@@ -22,7 +22,7 @@ class IntervalCounts:
         self.writes = LatencyHistogram()
         self.errors = 0
 
-    def add(self, other: "IntervalCounts") -> None:
+    def add(self, other: IntervalCounts) -> None:
         """Add the results of `other`."""
         self.reads.add(other.reads)
         self.writes.add(other.writes)

@@ -123,7 +123,7 @@ class ClusterOfNode:
         self._address = address
         self._connect_lock = asyncio.Lock()
         self._connected: tuple[Cluster, Feed] | None = None
-        self._examination: SelfExamination | None = None
+        self._examination: "SelfExamination | None" = None
         self._exit_stack = AsyncExitStack()
 
     async def cluster(self) -> tuple[Cluster, Feed]:

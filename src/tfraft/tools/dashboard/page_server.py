@@ -140,7 +140,7 @@ class Dashboard(ClusterPageServer):
             del self._of_cluster[self.url]
             await super().__aexit__(None, None, None)
 
-    def blocking(self) -> "BlockingDashboard":
+    def blocking(self) -> BlockingDashboard:
         """Start the dashboard of a `BlockingCluster`, in the thread of that cluster."""
         if self._blocking_cluster is None:
             raise SettingError("pass the result of cluster.blocking() to Dashboard, or use `await dashboard.start()`")

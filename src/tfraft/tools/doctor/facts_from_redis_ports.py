@@ -42,6 +42,6 @@ async def _accepts(status: NodeStatus, credentials: Credentials) -> bool:
     try:
         async with attempt:
             await first_answer(address, b"", tls, CONNECT_S)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return attempt.expired()  # Then it has connected, and the server may only be busy.
     return True

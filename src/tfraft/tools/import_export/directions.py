@@ -93,7 +93,7 @@ def _matches_rdb_file(
     try:
         with serve_files(rdb_file, settings.redis_server, settings.timeout_s, observer) as other:
             return has_same_data(other, server, observer)
-    except (DataError, MoveFailed, Unavailable):
+    except DataError, MoveFailed, Unavailable:
         return False
     finally:
         server.connect()  # A comparison that ends early leaves replies unread.

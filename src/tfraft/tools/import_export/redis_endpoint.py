@@ -87,7 +87,7 @@ def url_of(options: Mapping[str, Any]) -> str:
 class RedisSide(Endpoint):
     """A Redis, or all masters of a Redis Cluster."""
 
-    servers: "Sequence[RedisEndpoint]"
+    servers: Sequence[RedisEndpoint]
 
     @abstractmethod
     def connect(self) -> None:
@@ -122,7 +122,7 @@ class RedisEndpoint(RedisSide):
             arguments["redis_connect_func"] = _log_in_after_an_answer
         try:
             self._connection = connection_class(**arguments)
-        except (TypeError, exceptions.RedisError):
+        except TypeError, exceptions.RedisError:
             raise SettingError(f"{name} has an invalid option; those for TLS need rediss://") from None
         self._uses_tls = isinstance(self._connection, redis.SSLConnection)
         self._database = 0

@@ -7,7 +7,7 @@ thousand small keys take only a few round trips.
 
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import suppress
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from tfraft.errors import CommandError, MoveFailed
 from tfraft.store.selection import DATABASES
@@ -30,8 +30,7 @@ from tfraft.tools.import_export.parts import (
 from tfraft.tools.import_export.redis_endpoint import RedisSide
 from tfraft.tools.import_export.transfer import label
 
-T = TypeVar("T")
-_Reader = Generator[Words | KeyPart | LeftOut, Any, None]
+_Reader = Generator[Words | KeyPart | LeftOut, Any]
 
 _KEYS_AT_ONCE: Final = b"1000"
 _MEMBERS_AT_ONCE: Final = 1000
@@ -206,7 +205,7 @@ class RedisSource:
             yield LeftOut(None, b"*", str(libraries))
 
 
-def _in_groups(sizes: dict[T, int]) -> Iterator[list[T]]:
+def _in_groups[T](sizes: dict[T, int]) -> Iterator[list[T]]:
     """Divide keys into groups with at most `_READ_BYTES`, or with one larger key."""
     group: list[T] = []
     group_bytes = 0

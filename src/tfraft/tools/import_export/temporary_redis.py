@@ -120,7 +120,7 @@ def _has_loaded(server: RedisEndpoint) -> bool:
     try:
         server.connect()
         return server.info(b"persistence").get("loading") == "0"
-    except (Unavailable, MoveFailed):
+    except Unavailable, MoveFailed:
         return False
 
 

@@ -3,15 +3,14 @@
 from collections.abc import Callable, Iterable, Iterator
 from enum import Enum
 from itertools import islice
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 from tfraft.errors import CommandError, MoveFailed
 from tfraft.support.terminal.escapes import quoted
 from tfraft.tools.import_export.endpoint import Endpoint, KeyCount, Replies, is_stopping
 from tfraft.tools.import_export.parts import KeyPart, LeftOut, Words
 
-T = TypeVar("T")
-Batch = tuple[int, list[Words], T]
+type Batch[T] = tuple[int, list[Words], T]
 """A database, commands for it, and what the sender needs to interpret their replies."""
 
 BATCH_BYTES: Final = 256 * 1024
@@ -70,7 +69,7 @@ def flush(target: Endpoint) -> None:
     target.execute(0, [b"FUNCTION", b"FLUSH"], writes=True)
 
 
-def exchange(target: Endpoint, batches: Iterable[Batch[T]], *, writes: bool) -> Iterator[tuple[T, list[Any]]]:
+def exchange[T](target: Endpoint, batches: Iterable[Batch[T]], *, writes: bool) -> Iterator[tuple[T, list[Any]]]:
     """Send the batches in order, and yield the replies to each. The next batch is prepared while one is under way.
 
     Raises MoveFailed if the target cannot take any data, for example because it is full."""

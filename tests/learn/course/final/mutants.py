@@ -125,7 +125,7 @@ class Opened(FileProgram):
             self._release_own_votes(server_id)
         try:
             self._look_at(server_id, turn)
-        except (AttributeError, LookupError, TypeError, ValueError):
+        except AttributeError, LookupError, TypeError, ValueError:
             self.flaw = self.flaw or "a state that cannot be read"
         return turn
 

@@ -32,8 +32,7 @@ MISSING = {
 for module, names in MISSING.items():
     for name in names.split():
         vars(module).pop(name, None)
-if hasattr(os, "process_cpu_count"):  # Since Python 3.13; on Linux, it calls sched_getaffinity.
-    os.process_cpu_count = os.cpu_count
+os.process_cpu_count = os.cpu_count  # On Linux, it calls sched_getaffinity.
 
 
 def failure(number):

@@ -87,7 +87,7 @@ class TlsListener:
         This does not use `loop.sock_accept`, which could lose its socket when it is cancelled."""
         try:
             sock, address = listening.accept()
-        except (BlockingIOError, ConnectionAbortedError):
+        except BlockingIOError, ConnectionAbortedError:
             return
         except OSError as error:
             logger.error("cannot accept a connection: %s", error.strerror or error)

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import AsyncGenerator, Iterator
 from contextlib import aclosing, contextmanager
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 import grpc
 import msgspec
@@ -45,7 +45,6 @@ NO_BACKUP: Final = "no backup: "
 MAX_EVENTS: Final = 256
 """Number of recent events sent to a new watcher, and maximum number queued for a slow one; the oldest are dropped."""
 
-T = TypeVar("T")
 Method = grpc.aio.UnaryUnaryMultiCallable[pb.Json, pb.Json]
 
 
@@ -73,7 +72,7 @@ class AdminClient:
         is known, the error is its subclass `NotLetIn`, `StillStarting` or `NotJoined`."""
         try:
             status = await self._ask("status", None, NodeStatus, timeout_s)
-        except (StillStarting, NotJoined):
+        except StillStarting, NotJoined:
             raise
         except Unavailable:
             if not self._has_answered:
@@ -101,7 +100,7 @@ class AdminClient:
         """Replace the simulated faults of the node's links by `faults`. Raises `Unavailable` like `status`."""
         await self._ask("links", faults, type(None), timeout_s)
 
-    async def watch(self) -> AsyncGenerator[Event, None]:
+    async def watch(self) -> AsyncGenerator[Event]:
         """The latest events, then new ones as they happen. A second call repeats the latest events.
 
         Ends with `Unavailable` when the connection is lost."""
@@ -115,7 +114,7 @@ class AdminClient:
                 events.cancel()
         raise Unavailable(f"the node at {self._address} has stopped")
 
-    async def steps(self) -> AsyncGenerator[Step, None]:
+    async def steps(self) -> AsyncGenerator[Step]:
         """The current state of the node as a step, then each new step. Ends like `watch`."""
         stub = await self._stub()
         batches = stub.steps(pb.Json(), metadata=self._metadata)
@@ -128,7 +127,7 @@ class AdminClient:
                 batches.cancel()
         raise Unavailable(f"the node at {self._address} has stopped")
 
-    async def backup(self, timeout_s: float = PART_TIMEOUT_S) -> AsyncGenerator[Snapshot | bytes, None]:
+    async def backup(self, timeout_s: float = PART_TIMEOUT_S) -> AsyncGenerator[Snapshot | bytes]:
         """A snapshot of the current state (see `RaftNode.take_snapshot`): first its description, then its bytes.
 
         Raises `Unavailable` like `status`, if nothing arrives for `timeout_s`, or if the bytes do not match the
@@ -161,7 +160,7 @@ class AdminClient:
             raise Unavailable(f"the node at {self._address} does not answer: its name is not resolved yet") from None
         return self._connection.admin_stub
 
-    async def _ask(self, name: str, body: object, kind: type[T], timeout_s: float) -> T:
+    async def _ask[T](self, name: str, body: object, kind: type[T], timeout_s: float) -> T:
         with self._convert_errors():
             method: Method = getattr(await self._stub(timeout_s), name)
             try:
@@ -199,7 +198,7 @@ class AdminClient:
             raise Unavailable(f"the node at {self._address} does not answer: {why}") from None
         except (msgspec.MsgspecError, MalformedMessage) as error:
             raise Unavailable(f"the node at {self._address} uses another version of the protocol: {error}") from None
-        except (asyncio.CancelledError, grpc.aio.UsageError):
+        except asyncio.CancelledError, grpc.aio.UsageError:
             if cancelled_from_outside():
                 raise
             raise Unavailable(f"the connection to {self._address} was closed") from None
@@ -209,5 +208,5 @@ def write_json(body: object) -> pb.Json:
     return pb.Json(body=msgspec.json.encode(body))
 
 
-def read_json(message: pb.Json, kind: type[T]) -> T:
+def read_json[T](message: pb.Json, kind: type[T]) -> T:
     return msgspec.json.decode(message.body, type=kind)

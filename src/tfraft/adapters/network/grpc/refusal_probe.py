@@ -54,7 +54,7 @@ class RefusalProbe:
             sock = await connect_socket(host.strip("[]"), int(port), self._timeout_s)
         except ConnectionRefusedError:
             return True
-        except (OSError, ValueError):
+        except OSError, ValueError:
             pass
         else:
             sock.close()

@@ -19,7 +19,7 @@ class RelayEnd(asyncio.Protocol):
         """Whether this side has sent its last byte."""
         self._pause_reasons: set[str] = set()
 
-    def join(self, other: "RelayEnd") -> None:
+    def join(self, other: RelayEnd) -> None:
         """Connect the two ends."""
         self._other = other
         other._other = self

@@ -29,7 +29,7 @@ async def system_target(address: str, knows_cluster: bool = False) -> str:
     port = address.rpartition(":")[2]
     try:
         found = await look_up(host_in(address), knows_cluster)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ""
     # Sorted, because name servers rotate their answers, and each new target replaces a channel.
     hosts = sorted({_as_ipv6(socket_address) for *_, socket_address in found})

@@ -65,7 +65,7 @@ class Arrivals:
                 await asyncio.sleep(SIGN_INTERVAL_S)
 
 
-async def read_signs(stream: "grpc.aio.StreamStreamCall[pb.Batch, pb.Batch]") -> None:
+async def read_signs(stream: grpc.aio.StreamStreamCall[pb.Batch, pb.Batch]) -> None:
     """Discard the signs of life until the stream ends. Unread, they would fill its window, and then stop coming."""
     with suppress(grpc.RpcError):
         while await stream.read() is not grpc.aio.EOF:

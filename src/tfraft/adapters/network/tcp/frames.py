@@ -157,5 +157,5 @@ def read_login(body: bytes) -> Login:
     """The inverse of `write_login`. Raises `MalformedMessage`, without any of the contents."""
     try:
         return msgspec.json.decode(body, type=Login)
-    except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+    except msgspec.MsgspecError, UnicodeDecodeError, RecursionError:
         raise MalformedMessage("invalid LOGIN") from None

@@ -124,7 +124,7 @@ def _check(entries: Entries) -> None:
             unpack_configuration(data)
 
 
-def _little_endian(column: "array[int]") -> "array[int]":
+def _little_endian(column: array[int]) -> array[int]:
     """Convert a column between the machine's byte order and little-endian; returned unchanged if they are the same."""
     if MACHINE_IS_LITTLE_ENDIAN:
         return column

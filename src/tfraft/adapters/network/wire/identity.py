@@ -71,7 +71,7 @@ class Versions:
     logged: int = 0
     newest: int = 0
 
-    def excludes(self, other: "Versions") -> bool:
+    def excludes(self, other: Versions) -> bool:
         """Whether a node with the versions `other` cannot read this node's log."""
         return 0 < other.newest < self.logged
 
@@ -104,7 +104,7 @@ class Claim:
         )
 
     @classmethod
-    def in_metadata(cls, metadata: Iterable[tuple[str, str | bytes]]) -> "Claim | None":
+    def in_metadata(cls, metadata: Iterable[tuple[str, str | bytes]]) -> Claim | None:
         """The claim in the metadata of a call; None for a client, which sends none."""
         values = {key: _as_text(value) for key, value in metadata if key.startswith("tfraft-")}
         if not values:

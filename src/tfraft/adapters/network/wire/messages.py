@@ -12,7 +12,7 @@ bytes, `encode` returns the same bytes.
 
 from collections.abc import Callable
 from math import copysign, isfinite
-from typing import Final, TypeVar
+from typing import Final
 
 from tfraft.adapters.network.wire.entries import MalformedMessage, pack_entries, unpack_entries
 from tfraft.adapters.network.wire.layout import MessageLayout
@@ -36,7 +36,6 @@ from tfraft.core.messages import (
 
 __all__ = ["VERSION", "MalformedMessage", "decode", "encode", "pack_entries", "unpack_entries", "validate_message"]
 
-M = TypeVar("M", bound=Message)
 
 VERSION: Final = 1
 """The version of the format above; messages of other versions are refused."""
@@ -59,7 +58,7 @@ def decode(data: bytes) -> Message:
     return validate_message(layout.read(data))
 
 
-def validate_message(message: M) -> M:
+def validate_message[M: Message](message: M) -> M:
     """Return `message`. Raises `MalformedMessage` for values that no server sends, whatever the encoding."""
     match message:
         case AppendEntries() | AppendEntriesReply() | Busy():

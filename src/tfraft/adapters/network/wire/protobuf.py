@@ -5,7 +5,7 @@ Messages that no server sends raise `MalformedMessage`, as in the binary format 
 """
 
 from dataclasses import fields
-from typing import Any, TypeVar
+from typing import Any
 
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.wire.entries import unpack_configuration, unpack_entries
@@ -24,8 +24,6 @@ from tfraft.core.messages import (
     RequestVoteReply,
     TimeoutNow,
 )
-
-M = TypeVar("M", bound=Message)
 
 
 def read_request_vote(message: pb.RequestVote) -> RequestVote:
@@ -97,7 +95,7 @@ def read_timeout_now(message: pb.TimeoutNow) -> TimeoutNow:
     return _read(TimeoutNow, message)
 
 
-def _read(record: type[M], message: object, **converted: object) -> M:
+def _read[M: Message](record: type[M], message: object, **converted: object) -> M:
     """A `record` with the fields of the protobuf `message`, except for those in `converted`."""
     copied = {field.name: getattr(message, field.name) for field in fields(record) if field.name not in converted}
     values: dict[str, Any] = copied | converted

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import chain
-from typing import Final, TypeAlias, assert_never
+from typing import Final, assert_never
 
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.wire.identity import Identification
@@ -30,7 +30,7 @@ from tfraft.core.requests import (
 )
 from tfraft.errors import Cause
 
-RequestMessage: TypeAlias = (
+type RequestMessage = (
     pb.RegisterClient
     | pb.ClientRequest
     | pb.ClientQuery
@@ -42,7 +42,7 @@ RequestMessage: TypeAlias = (
     | pb.ChangeServers
     | pb.TransferLeadership
 )
-TimedMessage: TypeAlias = pb.ClientRequest | pb.ClientQuery | pb.ClientBatch
+TimedMessage = pb.ClientRequest | pb.ClientQuery | pb.ClientBatch
 """The requests that have the field `sent_at`."""
 
 _STATUS_TO_PROTOBUF = {
@@ -322,7 +322,7 @@ def _from_protobuf(message: RequestMessage) -> NodeRequest:
             assert_never(message)
 
 
-def _read_consistency(written: "pb.Consistency.ValueType") -> Consistency:
+def _read_consistency(written: pb.Consistency.ValueType) -> Consistency:
     """Unknown values are refused, not replaced: a newer client may ask for a stronger consistency."""
     if written not in _CONSISTENCY_FROM_PROTOBUF:
         raise UnfitRequest(f"unknown consistency level {written}")

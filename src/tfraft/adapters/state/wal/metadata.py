@@ -58,11 +58,11 @@ class Metadata:
     """The end of the log when `base` was set. Any base in a save before this position is older."""
     format: int = 1
 
-    def with_last_segment(self, number: int) -> "Metadata":
+    def with_last_segment(self, number: int) -> Metadata:
         """The same log with `last_segment` set to `number`."""
         return replace(self, last_segment=number)
 
-    def with_base(self, base: Base, place: LogPosition, first_segment: int) -> "Metadata":
+    def with_base(self, base: Base, place: LogPosition, first_segment: int) -> Metadata:
         """The same log after `base` was set at `place`, with its new first segment."""
         return replace(self, base=base, place=place, first_segment=first_segment)
 

@@ -103,7 +103,7 @@ def _entries_in(
         entries, others = entries_of(folder, settings.step, output_names, in_any_language=bool(settings.command))
     except OSError as error:
         raise SettingError(f"{folder} is not a folder that can be read: {error.strerror or error}") from None
-    except (BadZipFile, ValueError, NotImplementedError):
+    except BadZipFile, ValueError, NotImplementedError:
         raise SettingError(f"{folder} is neither a folder nor a complete zip archive") from None
     if not entries:
         raise SettingError(f"{folder} has no submissions: {_expected_submissions(settings)}")

@@ -31,7 +31,7 @@ def _stored() -> dict[str, dict[str, Any]]:
     try:
         stored = _tables_in(json.loads(_file().read_text(encoding="utf-8")))
         stored_at = _file().stat().st_mtime
-    except (OSError, ValueError, AttributeError):
+    except OSError, ValueError, AttributeError:
         return {}
     for table in stored.values():
         for known in (table, *_tables_in(table).values()):

@@ -65,7 +65,7 @@ class Confinement:
     path: str = os.defpath
     go_cache: str = ""
 
-    def with_go_cache(self, folder: Path, *, is_writable: bool) -> "Confinement":
+    def with_go_cache(self, folder: Path, *, is_writable: bool) -> Confinement:
         """A copy of this confinement that can access a folder for Go's build cache."""
         if self.lack:
             return replace(self, go_cache=str(folder))

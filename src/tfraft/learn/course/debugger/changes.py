@@ -46,7 +46,7 @@ def _parsed(value: bytes) -> Any:
         return _ABSENT
     try:
         return json.loads(value, parse_float=lambda text: round(float(text), 6))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text_of_json(value)
 
 

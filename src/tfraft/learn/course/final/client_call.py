@@ -44,7 +44,7 @@ class ClientCall:
         """Whether the client has received an answer."""
         return self.answered_at < inf
 
-    def as_of(self, moment: int) -> "ClientCall":
+    def as_of(self, moment: int) -> ClientCall:
         """A copy without what has happened after this number of events."""
         call = ClientCall(self.position, self.client, self.number, self.command, self.sent_at[:])
         call.first_server = self.first_server

@@ -67,7 +67,7 @@ class NodeGuarantees:
         """The terms of the entries that any server has committed."""
         return self._committed
 
-    def copy(self) -> "NodeGuarantees":
+    def copy(self) -> NodeGuarantees:
         """A copy for a run that continues this one."""
         other = NodeGuarantees()
         vars(other).update((name, known.copy()) for name, known in vars(self).items())

@@ -78,7 +78,7 @@ def _plain(value: Any) -> Any:
 def _decoded(data: bytes, default: str) -> Any:
     try:
         return _shortened(msgspec.json.decode(data), _MAX_DEPTH)
-    except (msgspec.DecodeError, UnicodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeError, RecursionError:
         return default
 
 

@@ -105,7 +105,7 @@ def _terms_of_alike(entries: Sequence[Any]) -> list[int] | None:
         term_of = attrgetter("term")
     try:
         terms = list(map(term_of, entries))
-    except (LookupError, AttributeError):
+    except LookupError, AttributeError:
         return None
     is_valid = set(map(type, terms)) == {int} and min(terms) >= 1 and max(terms) < MAX_NUMBER
     return terms if is_valid else None

@@ -30,7 +30,7 @@ class Symptom:
     rule: Rule
     advice: str
     milestone: Milestone = Milestone.ELECTIONS
-    leads_to: "Symptom | None" = None
+    leads_to: Symptom | None = None
 
 
 @record

@@ -368,7 +368,7 @@ class StudentCluster(FaultInjection, Cluster):
     async def take_snapshot(self, server_id: ServerId) -> Snapshot:
         raise SettingError("the nodes of the course take snapshots by themselves, every 20 entries")
 
-    def backup(self, server_id: ServerId) -> AsyncGenerator[Snapshot | bytes, None]:
+    def backup(self, server_id: ServerId) -> AsyncGenerator[Snapshot | bytes]:
         raise Unavailable("the course has no backups")
 
     # --- Faults and observers ---

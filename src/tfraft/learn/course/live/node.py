@@ -90,7 +90,7 @@ class TimedCommand:
         return f"{self.time_ms} {json.dumps([word.decode('utf-8', 'surrogateescape') for word in self.words])}"
 
     @staticmethod
-    def decode(text: str) -> "TimedCommand | None":
+    def decode(text: str) -> TimedCommand | None:
         """The inverse of `encode`. None for entries without a command of the store."""
         time_ms, _, words = text.partition(" ")
         if not time_ms.isdecimal():

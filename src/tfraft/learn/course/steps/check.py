@@ -101,7 +101,7 @@ class Report:
         return self.failure.mistake.rule.guarantee is None and not self.failure.mistake.advice
 
     @property
-    def scored(self) -> "Report":
+    def scored(self) -> Report:
         """This report with only the scenes that count for the grade."""
         passed = [title for title in self.passed if title != UNSCORED_SCENE]
         failed = [title for title in self.failed if title != UNSCORED_SCENE]

@@ -98,7 +98,7 @@ def with_cause(world: type[CourseWorld], scenes: Sequence[CourseScene], student:
         try:
             with edit.applied():
                 edited = student.edited()
-        except (SyntaxError, TypeError, ValueError):
+        except SyntaxError, TypeError, ValueError:
             continue
         if replay_actions(world, edited, run.logs, run.actions).mistake is not None:
             continue

@@ -32,7 +32,7 @@ class CourseScene:
     title: str
     play: Play
     logs: Logs = EMPTY
-    also: tuple["CourseScene", ...] = ()
+    also: tuple[CourseScene, ...] = ()
     checks_progress: bool = True
 
 
@@ -65,7 +65,7 @@ def run_actions(
         play(cluster)
     except Broken as broken:
         fatal_mistake = broken.mistake
-    except (LookupError, TypeError):
+    except LookupError, TypeError:
         if not cluster.evidence:  # After a mistake, a scene may not find the state that it expects.
             raise
     fatal_rule = fatal_mistake.rule if fatal_mistake is not None and fatal_mistake.harm else None

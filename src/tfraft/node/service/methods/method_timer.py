@@ -1,7 +1,7 @@
 """Stops methods of replicated objects that run for too long.
 
 A second thread raises `Overdue` in the thread of the node, as Ctrl+C would raise KeyboardInterrupt. A trace function
-would need no second thread, but would slow down every method and, since Python 3.12, the whole process. A call in C,
+would need no second thread, but would slow down every method and the whole process. A call in C,
 such as `time.sleep`, is not interrupted: the method is stopped when it returns.
 """
 

@@ -9,7 +9,7 @@ held with a timer. While any query is held, the node listens to the change feed 
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
 from functools import partial
-from typing import ClassVar, Final, Generic, TypeVar
+from typing import ClassVar, Final
 
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery
 from tfraft.errors import CommandError
@@ -32,15 +32,12 @@ class HeldQuery:
     on_answer: OnAnswer
 
 
-Q = TypeVar("Q", bound=HeldQuery)
-
-
 def parse_wait_s(wait_ms: bytes) -> float:
     """For how many seconds a query with this argument is held at most."""
     return min(to_integer(wait_ms), MAX_WAIT_MS) / 1000
 
 
-class HeldQueries(ABC, Generic[Q]):
+class HeldQueries[Q: HeldQuery](ABC):
     """The queries of one kind on one node."""
 
     needs_leader: ClassVar[bool] = True

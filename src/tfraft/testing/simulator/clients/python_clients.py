@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from functools import partial
 from math import inf
 from random import Random
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 from tfraft.client.asynchronous import AsyncClient
 from tfraft.client.request import QueuedResult
@@ -47,8 +47,6 @@ from tfraft.testing.simulator.plan import Plan
 from tfraft.testing.simulator.random_streams import RandomStreams, exponential
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.write_ledger import WriteLedger
-
-T = TypeVar("T")
 
 TIMEOUT_S: Final = CallSettings().timeout_s
 MAX_RETRIES: Final = 3
@@ -171,13 +169,13 @@ class PythonClient(ABC):
     def _later(self, mean_s: float, callback: Callable[..., object], *args: object) -> None:
         self._world.loop.call_later(exponential(self._draw, mean_s), self._run, "", callback, *args)
 
-    def _start(self, call: Coroutine[Any, Any, T]) -> "asyncio.Task[T]":
+    def _start[T](self, call: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         self._update_members()
         task = self.tasks.create_task(call)
         task.add_done_callback(self._check_end)
         return task
 
-    def _check_end(self, task: "asyncio.Task[Any]") -> None:
+    def _check_end(self, task: asyncio.Task[Any]) -> None:
         error = None if task.cancelled() else task.exception()
         if isinstance(error, Violation):
             raise error
@@ -237,7 +235,7 @@ class PythonClient(ABC):
         self._value_count += 1
         return f"{self._name}:{self._value_count}".encode().ljust(size_bytes, b".")
 
-    async def _attempt(self, what: object, call: Awaitable[T], wait_s: float = 0.0) -> T | TfRaftError:
+    async def _attempt[T](self, what: object, call: Awaitable[T], wait_s: float = 0.0) -> T | TfRaftError:
         """Await a call, and return its result or its error.
 
         Raises Violation if the call stalls. It may block for `wait_s` by design."""

@@ -102,7 +102,7 @@ class PythonPrograms(PythonClient):
         """How much longer a call may take for each further request that it needs."""
         return ROUND_TRIP_S + self._world.plan.queueing_s
 
-    def _maybe_cancel(self, task: "asyncio.Task[Any]") -> None:
+    def _maybe_cancel(self, task: asyncio.Task[Any]) -> None:
         if self._cancels and self._draw() < CANCEL_PROBABILITY:
             self._later(INTERRUPTED_AFTER_S, task.cancel)
 

@@ -181,7 +181,7 @@ class SimulatedRedisServer(RespServer):
         if plan.overload is not None:  # Its timers cost time, and matter only behind slow calls.
             self._state.input_clock.start()
 
-    def admit(self, transport: "SimulatedTransport") -> asyncio.Protocol:
+    def admit(self, transport: SimulatedTransport) -> asyncio.Protocol:
         """Accept a client, and return the protocol that processes its data."""
         protocol = self._new_protocol(self.state)
         protocol.connection_made(cast(asyncio.BaseTransport, transport))

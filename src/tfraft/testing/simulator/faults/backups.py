@@ -5,7 +5,7 @@ Uses the same code as the server and the client of `tf-raft backup`.
 
 from collections.abc import AsyncGenerator, Iterable, Iterator, Mapping
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
 from tfraft.adapters.network.backups import PART_TIMEOUT_S, receive_backup, send_backup
 from tfraft.core.base import Snapshot
@@ -21,8 +21,6 @@ from tfraft.testing.simulator.random_streams import RandomStreams, exponential, 
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.state_machine_checker import NextStore, StateMachineChecker
 from tfraft.testing.simulator.violation import Violation
-
-T = TypeVar("T")
 
 SECOND_PROBABILITY: Final = 0.3
 """The probability that a second backup is requested shortly after the first."""
@@ -118,7 +116,7 @@ class BackupOperator:
         self._state_machine_checker.check()
 
 
-async def as_async(parts: Iterable[T]) -> AsyncGenerator[T, None]:
+async def as_async[T](parts: Iterable[T]) -> AsyncGenerator[T]:
     """An async iterator over `parts`."""
     for part in parts:
         yield part

@@ -29,13 +29,13 @@ class SimulatedNodeLoop:
         """The current time on the node's clock."""
         return (self._loop.now + self.processor.owed_s) * self._rate
 
-    def call_soon(self, callback: Callback, *args: Any) -> "NodeTimer":
+    def call_soon(self, callback: Callback, *args: Any) -> NodeTimer:
         """Run `callback` in the next turn of the loop."""
         timer = NodeTimer(self.time(), callback, args)
         timer.scheduled = self._loop.call_later(self._turn_delay(), self._run, "turn", timer)
         return timer
 
-    def call_at(self, when: float, callback: Callback, *args: Any) -> "NodeTimer":
+    def call_at(self, when: float, callback: Callback, *args: Any) -> NodeTimer:
         """Run `callback` when the node's clock reaches `when`."""
         at = when / self._rate
         while at * self._rate < when:  # If rounded down, the timer would fire early, again and again.

@@ -9,12 +9,10 @@ import inspect
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from contextvars import Context
-from typing import Any, TypeVar
+from typing import Any
 
 from tfraft.testing.simulator.loops.node_loop import NodeTimer, Run, SimulatedNodeLoop
 from tfraft.testing.simulator.loops.virtual_loop import Callback, VirtualLoop
-
-T = TypeVar("T")
 
 
 class TaskLoop(SimulatedNodeLoop):
@@ -44,7 +42,7 @@ class TaskLoop(SimulatedNodeLoop):
             return super().call_soon(callback, *args)
         return self.call_in_order(context.run, callback, *args)
 
-    def in_order(self) -> "OrderedLoop":
+    def in_order(self) -> OrderedLoop:
         """A loop of the same node on which all callbacks run in order, as servers for clients require."""
         loop = OrderedLoop(self._virtual, self._rate, self._task_delay, self._run_event, self._task_delay)
         loop.processor = self.processor
@@ -70,11 +68,11 @@ class TaskLoop(SimulatedNodeLoop):
         finally:
             asyncio._set_running_loop(outer)
 
-    def create_future(self) -> "asyncio.Future[Any]":
+    def create_future(self) -> asyncio.Future[Any]:
         """A future of this loop."""
         return asyncio.Future(loop=self)  # type: ignore[arg-type]
 
-    def create_task(self, coroutine: Coroutine[Any, Any, T], *, name: str | None = None) -> "asyncio.Task[T]":
+    def create_task[T](self, coroutine: Coroutine[Any, Any, T], *, name: str | None = None) -> asyncio.Task[T]:
         """A task of this loop."""
         task = asyncio.Task(coroutine, loop=self, name=name)  # type: ignore[arg-type]
         self._tasks.append(task)
@@ -104,7 +102,7 @@ class TaskLoop(SimulatedNodeLoop):
                     coroutine.throw(asyncio.CancelledError())
             coroutine.close()
 
-    def run_in_executor(self, executor: None, work: Callable[..., T], *args: Any) -> "asyncio.Future[T]":
+    def run_in_executor[T](self, executor: None, work: Callable[..., T], *args: Any) -> asyncio.Future[T]:
         """Execute `work` immediately, and return its result in a future."""
         done = self.create_future()
         try:

@@ -32,11 +32,11 @@ SYNC_S: Final = 0.05
 class DiskObserver(Protocol):
     """Called before each change of a disk. Raises if the change is not allowed."""
 
-    def before_write(self, disk: "VirtualDisk", save: Save) -> None: ...
+    def before_write(self, disk: VirtualDisk, save: Save) -> None: ...
 
-    def before_trim(self, disk: "VirtualDisk", base: Base) -> None: ...
+    def before_trim(self, disk: VirtualDisk, base: Base) -> None: ...
 
-    def before_snapshot(self, disk: "VirtualDisk", snapshot: Snapshot) -> None: ...
+    def before_snapshot(self, disk: VirtualDisk, snapshot: Snapshot) -> None: ...
 
 
 class VirtualDisk:
@@ -74,7 +74,7 @@ class VirtualDisk:
         self._kinds = bytearray()
         self._data: list[bytes] = []
 
-    def as_of(self, incarnation: int) -> "VirtualDisk":
+    def as_of(self, incarnation: int) -> VirtualDisk:
         """The disk in the given incarnation: now, or when it lost its data."""
         return self if incarnation == self.incarnation else self.past[incarnation]
 

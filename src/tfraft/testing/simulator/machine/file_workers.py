@@ -7,7 +7,7 @@ replaces each thread.
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from tfraft.adapters.state.worker import Work, do_nothing
 from tfraft.testing.simulator.loops.node_loop import Run
@@ -16,8 +16,6 @@ from tfraft.testing.simulator.machine.disk import VirtualDisk
 from tfraft.testing.simulator.machine.vfs import VirtualFiles
 from tfraft.testing.simulator.random_streams import Draw
 
-T = TypeVar("T")
-
 STEPS_BEFORE_A_CRASH: Final = 8
 """A crash interrupts the operation in progress after fewer than this many file operations."""
 
@@ -25,7 +23,7 @@ STEPS_BEFORE_A_CRASH: Final = 8
 class ImmediateWorker:
     """Executes everything immediately."""
 
-    def submit(self, work: Callable[[], T], on_done: Callable[[T], None], afterwards: Work = do_nothing) -> None:
+    def submit[T](self, work: Callable[[], T], on_done: Callable[[T], None], afterwards: Work = do_nothing) -> None:
         """See `TaskRunner`."""
         on_done(work())
         afterwards()
@@ -77,7 +75,7 @@ class VirtualWorker:
         """Whether an operation is in progress."""
         return bool(self._tasks)
 
-    def submit(self, work: Callable[[], T], on_done: Callable[[T], None], afterwards: Work = do_nothing) -> None:
+    def submit[T](self, work: Callable[[], T], on_done: Callable[[T], None], afterwards: Work = do_nothing) -> None:
         """See `TaskRunner`."""
         self._tasks.append(Task(self.kind, work, on_done, afterwards))
         if len(self._tasks) == 1:

@@ -218,7 +218,7 @@ class RealSnapshots:
         self.device.finishing.clear()
         return snapshot
 
-    def create(self, base: Base) -> "RealSnapshotWriter":
+    def create(self, base: Base) -> RealSnapshotWriter:
         """Start writing a snapshot."""
         return RealSnapshotWriter(self, self._store.create(base), base)
 

@@ -53,7 +53,7 @@ class SimulatedSnapshots:
         """The latest snapshot."""
         return self.disk.snapshot
 
-    def create(self, base: Base) -> "SimulatedWriter":
+    def create(self, base: Base) -> SimulatedWriter:
         """Start writing a snapshot."""
         return SimulatedWriter(self, base)
 
@@ -114,11 +114,11 @@ class SimulatedSnapshots:
         self.disk.failing = False
         return StorageFailed("the simulated disk failed")
 
-    def finishes(self, writer: "SimulatedWriter") -> None:
+    def finishes(self, writer: SimulatedWriter) -> None:
         """Record that a crash may now leave a complete snapshot of `writer`."""
         self._finishing.append(writer)
 
-    def notify(self, writer: "SimulatedWriter", kind: str, callback: Callable[..., None], outcome: object) -> None:
+    def notify(self, writer: SimulatedWriter, kind: str, callback: Callable[..., None], outcome: object) -> None:
         """Notify the node of the end of an operation."""
         if writer in self._finishing:
             self._finishing.remove(writer)

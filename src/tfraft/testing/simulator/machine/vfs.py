@@ -149,7 +149,7 @@ class VirtualFiles(LogFiles):
         """The readable contents of all files."""
         return {path: bytes(inode.seen) for path, inode in self.inodes.items()}
 
-    def copy(self) -> "VirtualFiles":
+    def copy(self) -> VirtualFiles:
         """A copy of the disk in its current state, without open files."""
         on_operation = self.on_operation
         self.on_operation = None  # The callback must not be copied.
@@ -266,7 +266,7 @@ class VirtualFiles(LogFiles):
 
     # --- LogFiles ---
 
-    def claim(self, directory: Path, name: str = "LOCK") -> "VirtualLock":
+    def claim(self, directory: Path, name: str = "LOCK") -> VirtualLock:
         """See `LogFiles`."""
         return VirtualLock(self._locked, directory / name)
 

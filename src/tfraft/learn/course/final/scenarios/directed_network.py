@@ -365,7 +365,7 @@ class DirectedNetwork(NodeNetwork):
         }
         self.checkpoints.append(Checkpoint(self.now_ms, len(self.events), len(self.sent), hosts, majorities))
 
-    def after_crashes(self) -> Iterator["DirectedNetwork"]:
+    def after_crashes(self) -> Iterator[DirectedNetwork]:
         """The continuations of this run: at each checkpoint, all servers crash and only a bare majority restarts.
 
         That majority then elects a leader, which gets a read."""
@@ -381,7 +381,7 @@ class DirectedNetwork(NodeNetwork):
                         break
                 yield world
 
-    def restarted(self, observer: Observer | None) -> "DirectedNetwork":
+    def restarted(self, observer: Observer | None) -> DirectedNetwork:
         """A run that continues this one from its last checkpoint, at which all servers crash and restart."""
         world = self._crashed_at(self.checkpoints[-1], (), observer)
         world.findings = dict(self.findings)
@@ -392,7 +392,7 @@ class DirectedNetwork(NodeNetwork):
         world.start()
         return world
 
-    def _crashed_at(self, point: Checkpoint, group: Sequence[str], observer: Observer | None) -> "DirectedNetwork":
+    def _crashed_at(self, point: Checkpoint, group: Sequence[str], observer: Observer | None) -> DirectedNetwork:
         world = DirectedNetwork(self._program, len(self.names), self._seed)
         world.now_ms = point.now_ms
         world.events = self.events[: point.events]
