@@ -4,7 +4,7 @@ from collections import deque
 from collections.abc import Iterator
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 
 from tests.properties.test_store_model import HISTORY
 from tests.store.conftest import Run
@@ -13,6 +13,7 @@ from tfraft.store import Store, codec
 from tfraft.store.envelope import CommandEnvelope
 from tfraft.store.sessions import Sessions
 from tfraft.store.snapshots.fingerprint import MEMBERS_AT_ONCE, Fingerprint
+from tfraft.store.snapshots.snapshot import in_order
 from tfraft.store.snapshots.snapshot_pieces import SnapshotGivenUp
 from tfraft.store.types import moments
 
@@ -30,10 +31,20 @@ def store_after(history: list[list[bytes]]) -> Store:
     return store
 
 
+def data_and_changes(store):
+    """Unlike `Store.digest`, this does not show which key was changed when."""
+    database = store._shared.database_0
+    return {key: (in_order(value), database.deadline_of(key)) for key, value in database.items()}, database.changes
+
+
+SET_A, SET_B = [b"SET", b"a", b"1"], [b"SET", b"b", b"1"]
+
+
 @given(HISTORY, HISTORY)
-def test_fingerprints_are_equal_exactly_if_digests_are(history: list[list[bytes]], other: list[list[bytes]]) -> None:
+@example([SET_A, SET_B], [SET_B, SET_A])
+def test_fingerprints_are_equal_exactly_if_the_data_and_the_numbers_of_changes_are(history, other):
     one, two = store_after(history), store_after(other)
-    assert (fingerprint_of(one) == fingerprint_of(two)) == (one.digest() == two.digest())
+    assert (fingerprint_of(one) == fingerprint_of(two)) == (data_and_changes(one) == data_and_changes(two))
 
 
 @given(HISTORY)

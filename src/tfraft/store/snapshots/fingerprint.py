@@ -1,8 +1,8 @@
-"""A checksum of the whole state, computed in small steps while commands are being executed.
+"""A checksum of the data and the sessions, computed in small steps while commands are being executed.
 
 Each member of the state is hashed separately, and the fingerprint is the sum of the hashes. It therefore depends
 neither on the order in which members were added, nor on how a snapshot divides them. The probability that two different
-states have the same fingerprint is 2^-64.
+states have the same fingerprint is 2^-64. Of the versions that WATCH compares, only the highest is included.
 """
 
 from collections.abc import Iterable, Iterator
