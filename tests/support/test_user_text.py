@@ -126,3 +126,7 @@ def test_check_refuses_a_history_without_operations(text, tmp_path, capsys):
 def test_a_campaign_without_a_finished_seed_is_not_a_success(capsys):
     assert main(["simulate", "--at-most", "0.000001ms", "--workers", "1"]) == 2
     assert "Everything held" not in capsys.readouterr().out
+
+
+def test_a_first_line_that_is_shorter_than_a_mark_is_not_held_back():
+    assert Utf8Stream().feed(b"\n", is_end=False) == b"\n"

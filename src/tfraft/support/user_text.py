@@ -64,9 +64,14 @@ class Utf8Stream:
 
     def __init__(self) -> None:
         self._decoder = webencodings.IncrementalDecoder("utf-8", _KEEP_BYTES)
+        self._has_begun = False
 
     def feed(self, data: bytes, *, is_end: bool) -> bytes:
         """The next part of the text in UTF-8."""
+        if data and not self._has_begun:
+            self._has_begun = True
+            if data[:1].isascii():  # Without a mark, the decoder would wait for three bytes, and hold back an Enter.
+                data = codecs.BOM_UTF8 + data
         try:
             text: str = self._decoder.decode(data, is_end)
         except UnicodeDecodeError as error:
