@@ -3,6 +3,7 @@
 import csv
 import io
 import os
+import sys
 from pathlib import Path
 
 import pytest
@@ -128,7 +129,7 @@ def test_submission_gets_a_filled_go_cache_and_cannot_change_that_of_the_class()
 
 def test_slow_submission_is_told_apart_from_one_that_hangs(capsys):
     files = {
-        "hangs.py": f"{answer('election')}\nwhile True: pass",
+        "hangs.py": f"{answer('election')}\nimport re\nre.match('(a+)+b', 'a' * 99)",
         "slow.py": f"{answer('election')}\nimport time\ntime.sleep(0.2)",
         "ann.py": answer("election"),
     }
@@ -136,3 +137,12 @@ def test_slow_submission_is_told_apart_from_one_that_hangs(capsys):
     assert rows()["hangs"]["details"].startswith("one call was still running")
     assert rows()["slow"]["details"].startswith("its calls kept returning")
     assert "may pass with --time-limit 40: slow\n" in capsys.readouterr().out
+
+
+def test_sandbox_works_with_a_python_that_was_found_through_a_link(tmp_path, monkeypatch):
+    monkeypatch.setattr(sys, "base_prefix", os.path.realpath(sys.base_prefix))
+    if lack := best_confinement().lack:
+        pytest.skip(lack)
+    (tmp_path / "link").symlink_to(sys.base_prefix)
+    monkeypatch.setattr(sys, "base_prefix", str(tmp_path / "link"))
+    assert best_confinement().lack == ""

@@ -180,7 +180,8 @@ def _mounts(tools: Sequence[Toolchain]) -> list[str]:
 
 def _options(size: Sequence[str], extra: Sequence[str]) -> list[str]:
     python = os.path.realpath(sys.executable)
-    libraries = (f"{prefix}/{name}" for prefix in ("", "/usr", sys.base_prefix) for name in ("lib", "lib64"))
+    installation = os.path.realpath(sys.base_prefix)  # The real program looks there, and not behind a link.
+    libraries = (f"{prefix}/{name}" for prefix in ("", "/usr", installation) for name in ("lib", "lib64"))
     options = ["--die-with-parent", "--new-session", *size, "--tmpfs", "/tmp", *extra]
     # Without --dir, only root could enter the parent folder of a mount.
     for path in dict.fromkeys((*libraries, "/etc/ld.so.cache", python)):
@@ -188,7 +189,7 @@ def _options(size: Sequence[str], extra: Sequence[str]) -> list[str]:
     for package in _PACKAGES:
         options += ["--dir", "/packages", "--ro-bind", str(package), f"/packages/{package.name}"]
     # Hide the solutions, and also tf-raft's original folder, which may be inside a mounted library folder.
-    for hidden in ("/packages/tfraft/learn/course/files", str(_PACKAGES[0])):
+    for hidden in ("/packages/tfraft/learn/course/files", os.path.realpath(_PACKAGES[0])):
         options += ["--tmpfs", hidden, "--remount-ro", hidden]
     for device in ("/dev/null", "/dev/urandom"):
         options += ["--dir", "/dev", "--dev-bind", device, device]
