@@ -28,6 +28,7 @@ from typing import Annotated, Final, Literal
 
 import msgspec
 
+from tfraft.adapters.network.futures import result_of_shared
 from tfraft.adapters.security.login_delays import LoginQueues
 from tfraft.adapters.security.passwords import HASHED_PATTERN, matches, unmatchable_hash
 from tfraft.adapters.security.rank import ROLES, Rank
@@ -173,7 +174,7 @@ class Users:
         After wrong passwords from this `address`, which has no port, the check is delayed. Raises `Overloaded` if too
         many attempts are waiting."""
         # The check outlives a client that gives up. Otherwise, on an overloaded server, each attempt would start over.
-        return await asyncio.shield(self.start_login(name, password, address))
+        return await result_of_shared(self.start_login(name, password, address))
 
     def refresh(self) -> None:
         """Read the file again if it has changed."""

@@ -10,6 +10,7 @@ from typing import Final, cast
 import hiredis
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
+from tfraft.adapters.network.futures import result_of_shared
 from tfraft.adapters.network.sockets import connect_socket, handed_to_loop
 from tfraft.adapters.network.wrong_port import require_answer_without_tls
 from tfraft.errors import Unavailable
@@ -212,7 +213,7 @@ class LoadClient:
         while True:
             connection = self.connection or await self.connect()
             connection.begin()
-            await asyncio.shield(connection.lost)
+            await result_of_shared(connection.lost)
             self.connection = None
 
     async def _open(self, address: str) -> LoadConnection:
@@ -228,7 +229,7 @@ class LoadClient:
             sock = await socket_for_login(address, self._load.credentials)
             with handed_to_loop(sock):
                 _, connection = await loop.create_connection(make, sock=sock, **tls)
-            await asyncio.shield(connection.handshake_done)
+            await result_of_shared(connection.handshake_done)
         except BaseException:
             for unfinished in created:
                 unfinished.close(LOST, perf_counter())
