@@ -102,7 +102,7 @@ def test_a_user_keeps_one_or_two_different_passwords(capsys, monkeypatch):
         (["cert", "ada", "--client", "--host", "a"], b"", "--host is only for servers"),
         (["status", "--tls-cert", "c", "--tls-key", "k"], b"", "tls_ca is missing"),
         (["status", "--tls-ca", "none"], b"", "none cannot be read: No such file or directory"),
-        (["status", "--user", "ada", "--password-file", "none"], b"", "ada cannot be read: No such file"),
+        (["status", "--user", "ada", "--password-file", "none"], b"", "the password of ada cannot be read: "),
     ],
 )
 def test_invalid_users_and_certificates_are_refused_in_one_line(

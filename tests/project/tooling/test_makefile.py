@@ -188,7 +188,7 @@ def test_dry_run_installs_nothing(tree):
 def test_failed_installation_ends_with_advice_and_is_tried_again(tree):
     write_program(tree / ".venv" / "bin" / "python", "#!/bin/sh\necho no wheels >&2; exit 1\n")
     done = make(tree, "start", "PYTHON=./pretend")
-    assert re.search(r"3\.11 to 3\.15.*PYTHON=", own_lines(done)[-1])
+    assert re.search(r"3\.14 or 3\.15.*PYTHON=", own_lines(done)[-1])
     assert (done.returncode, sets_up(tree)) == (2, True)
 
 

@@ -38,7 +38,7 @@ CLASS = {
     os.fsdecode(b"caf\xe9.py"): "def broken(:",
     "never leads.py": changed("election", 'me.role = "leader"', "pass"),
     "binary.py": bytes(range(256)),
-    "loops.py": "while True: pass",
+    "loops.py": "import re; re.match('(a+)+b', 'a' * 99)",
     "exits.py": "import os\nos._exit(0)",
     "greedy.py": "memory = bytearray(2**30)",
     "nothing/report.pdf": "",
@@ -196,7 +196,7 @@ def test_secret_selects_the_same_private_seeds_each_time():
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ([], "grade needs the folder of submissions"),
+        ([], "missing argument 'SOURCE'"),
         (["missing"], "missing is not a folder that can be read"),
         ([__file__], "is neither a folder nor a complete zip archive"),
         (["empty"], "empty has no submissions"),

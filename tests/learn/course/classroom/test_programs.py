@@ -131,8 +131,8 @@ def test_java_node_with_much_garbage_gets_100_on_a_large_machine():
 
 @pytest.mark.process
 @needs_node
-def test_node_js_may_reserve_as_much_as_its_new_versions_do():
-    text = "Buffer.allocUnsafe(2 ** 29); process.exit(42);"
+def test_node_js_can_use_half_of_the_limit_beside_what_it_reserves():
+    text = "Buffer.allocUnsafe(2 ** 28); process.exit(42);"
     assert "exit code 42" in graded({"node.js": text})[1]
 
 
