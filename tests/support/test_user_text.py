@@ -18,6 +18,7 @@ from tfraft.cli.passwords import new_password, password_of
 from tfraft.cli.prompt.batch import lines
 from tfraft.errors import SettingError
 from tfraft.server.config.setting_sources import from_file
+from tfraft.support.user_text import Utf8Stream
 from tfraft.testing.judge.history_files import read_history
 from tfraft.testing.simulator.plan import draw_plan
 from tfraft.testing.simulator.replays import FORMAT, SavedFailure, read_replay

@@ -39,7 +39,7 @@ REPLAY_WRITE = """
         while (events.length && arrivalOf(events[0]) <= clock.present) history.add(events.shift());
         session.pass(0);
         const world = history.world(history.countAt(player.at));
-        view.show({ history, player, world, t: history.timeAt(player.at), status: {}, present: true });
+        view.show({ history, player, world, t: history.timeAt(player.at), status: {}, present: true, hasEvents: true });
         const exchange = view.latestAt(player.at);
         if (exchange) oracle.watchClient(player.at, exchange);
     };

@@ -29,7 +29,6 @@ SCANNING = options(
     row(cased(b"MATCH"), PATTERN),
     row(cased(b"COUNT"), mostly((b"1", b"3", b"1000"), (b"0", b"-1", b"x", b""))),
 )
-# An empty cursor counts as 0 here and in Redis 7.0. Redis 7.4 refuses it.
 CURSOR = mostly((b"0",), (b"x", b"-1", b"1.5", b"17", b"18446744073709551616"))
 FIELDS = st.one_of(
     row(cased(b"FIELDS"), mostly((b"1",), (b"0", b"2", b"-1", b"x")), FIELD),

@@ -100,4 +100,11 @@ GRAMMAR: Final[Table] = {name: grammar for table in FAMILIES.values() for name, 
 
 def command(name: bytes) -> Words:
     """A command with this name, which is correct in most cases."""
-    return mistaken(row(cased(name), GRAMMAR[name].words))
+    return mistaken(row(cased(name), GRAMMAR[name].words)).filter(lambda words: not _has_empty_cursor(words))
+
+
+def _has_empty_cursor(words: list[bytes]) -> bool:
+    """It counts as 0 here and in Redis 7.0, and Redis 7.4 refuses it."""
+    name = words[0].upper()
+    position = 1 if name == b"SCAN" else 2
+    return name.endswith(b"SCAN") and words[position : position + 1] == [b""]

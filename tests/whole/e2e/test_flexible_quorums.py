@@ -23,7 +23,7 @@ HARM = {"election safety", "leader completeness", "log matching", "state machine
 KILL_TWO_FOLLOWERS = """
 from tests.support.recorder import eventually, run_virtually
 from tfraft import MemoryCluster
-from tfraft.clusters.health import quorum_of
+from tfraft.clusters.directing import quorum_of
 
 async def main():
     async with MemoryCluster(4) as cluster:
