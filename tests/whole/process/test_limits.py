@@ -23,7 +23,8 @@ pytestmark = pytest.mark.process
 
 MIB = 1 << 20
 VALUE = bytes(MIB)
-LIMIT_BYTES = 100 * 10**6
+LIMIT_BYTES = 110 * 10**6
+"""An empty server takes about 75 MB of it."""
 MEMORY_LIMIT = ("--max-memory-bytes", str(LIMIT_BYTES))
 TLS_CODE_BYTES = 12 * 10**6
 """The size of the libraries that a server loads only for TLS."""
@@ -92,7 +93,7 @@ def fill(client, at_least=1):
 
 
 def overfill(client):
-    """Exceed the limit of 100 MB by so much that no snapshot helps."""
+    """Exceed the limit by so much that no snapshot helps."""
     client.eval("for i = 1, 100 do redis.call('SETRANGE', 'large ' .. i, ARGV[1], 'x') end", 0, MIB)
     eventually(lambda: not accepts(client), "the limit to be reached")
 
