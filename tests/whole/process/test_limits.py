@@ -26,7 +26,7 @@ VALUE = bytes(MIB)
 LIMIT_BYTES = 110 * 10**6
 """An empty server takes about 75 MB of it."""
 MEMORY_LIMIT = ("--max-memory-bytes", str(LIMIT_BYTES))
-TLS_CODE_BYTES = 12 * 10**6
+TLS_CODE_BYTES = 18 * 10**6
 """The size of the libraries that a server loads only for TLS."""
 
 

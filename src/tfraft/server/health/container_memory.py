@@ -14,7 +14,7 @@ from tfraft.node.reporting.status import Sample, SetupProblem
 from tfraft.support.record import record
 
 _MIB: Final = 1 << 20
-_SMALLEST_BYTES: Final = 192 * _MIB
+_SMALLEST_BYTES: Final = 224 * _MIB
 """Half of this leaves about 25 MB for data and the log, beside the program with TLS."""
 _TOLERATED_SHARE: Final = 0.75
 """We advise half of the limit. An operator who has chosen somewhat more gets no warning."""
@@ -34,7 +34,7 @@ class ContainerMemory:
         """What is wrong with a server that has this limit, which is 0 if it has none; None if it is safe."""
         limit = f"Its container allows {self.limit_bytes // _MIB} MiB"
         if self.limit_bytes < _SMALLEST_BYTES:
-            why = f"{limit}. Half of that must stay free for snapshots, and the program alone needs 60 to 75 MB."
+            why = f"{limit}. Half of that must stay free for snapshots, and the program alone needs 75 to 95 MB."
             remedy = "Give it at least 256 MiB."
             return SetupProblem("memory-limit", "has a container that is too small", why, remedy)
         if 0 < max_memory_bytes <= _TOLERATED_SHARE * self.limit_bytes:
