@@ -35,7 +35,7 @@ def test_rows_have_the_counts_of_the_quick_tests_in_any_surroundings(tmp_path):
     assert [line for line in done.stdout.splitlines() if " passed: " in line] == [
         "    2 passed: the rules of the dissertation; 1 failed",
         "    0 passed: the key-value store and its commands; 1 skipped",
-        "    1 passed: the manual, the tools, and the rest",
+        "    1 passed: the manual, the examples, and the rest",
     ]
 
 

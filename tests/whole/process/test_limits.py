@@ -214,10 +214,10 @@ def test_memory_of_scattered_small_keys_is_available_again(site):
 def test_limit_and_policy_are_reported_truthfully(site):
     _, client = start(site, *MEMORY_LIMIT)
     assert client.config_get("maxmemory", "maxmemory-policy") == {
-        "maxmemory": "100000000",
+        "maxmemory": str(LIMIT_BYTES),
         "maxmemory-policy": "noeviction",
     }
-    assert client.info("memory")["maxmemory"] == 100_000_000
+    assert client.info("memory")["maxmemory"] == LIMIT_BYTES
 
 
 # --- Disk ---

@@ -14,10 +14,10 @@ def test_old_tests_run_with_the_current_code(tmp_path, tmp_path_factory):
     probe = tmp_path / "test_probe.py"
     probe.write_text(f"""
 import tfraft
-from tests.whole.upgrade.releases import RELEASES
+from pathlib import Path
 
 def test_probe():
     assert tfraft.__version__ == {__version__!r}
-    assert {release.commit!r} not in map(str, RELEASES)
+    assert {release.commit!r} not in Path("CHANGELOG.md").read_text("utf-8")  # No commit can name itself.
 """)
     assert run_tests(release.commit, [str(probe)]) == 0
