@@ -8,11 +8,11 @@ from typing import Final, Protocol
 
 from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.network import raft_pb2 as pb
-from tfraft.adapters.network.futures import settle
 from tfraft.adapters.network.wire.protobuf import read_snapshot, write_snapshot
 from tfraft.core.base import Snapshot
 from tfraft.errors import CorruptSnapshot, TfRaftError, Unavailable
 from tfraft.ports import OnSnapshot
+from tfraft.support.system.futures import settle
 from tfraft.support.system.threads import in_thread
 
 PART_TIMEOUT_S: Final = 60.0

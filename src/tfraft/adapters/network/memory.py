@@ -16,13 +16,13 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from tfraft.adapters.network.futures import settle
 from tfraft.adapters.network.hints import NETWORK_HINTS, Hinting, MissingStaticMethod
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, MembershipChange, NodeRequest
 from tfraft.errors import SettingError
 from tfraft.ports import Handler, PeerConnection
+from tfraft.support.system.futures import settle
 
 MAX_WAITING_MESSAGES: Final = 16_384
 """Maximum number of messages queued for one server until the next iteration; further ones are dropped."""

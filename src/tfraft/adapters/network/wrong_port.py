@@ -15,10 +15,10 @@ from typing import Any, Final, cast
 
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.tls_transport import TlsTransport
-from tfraft.adapters.network.futures import settle
 from tfraft.adapters.network.sockets import connect_socket, handed_to_loop
 from tfraft.adapters.network.wire.names import address_fault
 from tfraft.errors import Unavailable
+from tfraft.support.system.futures import settle
 
 PROBE_TIMEOUT_S: Final = 0.5
 _MAX_ANSWER_BYTES: Final = 1024

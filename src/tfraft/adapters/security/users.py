@@ -28,7 +28,6 @@ from typing import Annotated, Final, Literal
 
 import msgspec
 
-from tfraft.adapters.network.futures import result_of_shared
 from tfraft.adapters.security.login_delays import LoginQueues
 from tfraft.adapters.security.passwords import HASHED_PATTERN, matches, unmatchable_hash
 from tfraft.adapters.security.rank import ROLES, Rank
@@ -36,6 +35,7 @@ from tfraft.adapters.security.reloading import Reloading
 from tfraft.adapters.security.secret_files import read_secret
 from tfraft.errors import Overloaded, SettingError
 from tfraft.support.record import prepare_decoding, record
+from tfraft.support.system.futures import result_of_shared
 from tfraft.support.system.threads import in_thread
 from tfraft.support.user_text import text_of
 

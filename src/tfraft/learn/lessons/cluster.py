@@ -12,7 +12,6 @@ from typing import Any, Final, cast
 
 from starlette.types import ASGIApp, Message
 
-from tfraft.adapters.network.futures import settle
 from tfraft.client.sending.receipt import Receipt
 from tfraft.clusters.cluster_file import NodeRecord
 from tfraft.clusters.local.cluster_directory import ClusterDirectory
@@ -26,6 +25,7 @@ from tfraft.node.reporting.status import Event, EventKind
 from tfraft.ports import StateMachine
 from tfraft.store import codec
 from tfraft.store.replies import parse
+from tfraft.support.system.futures import settle
 from tfraft.tools.dashboard.app import live_app
 from tfraft.tools.dashboard.cluster_view import OwnCluster
 from tfraft.tools.dashboard.forks import forks_of

@@ -13,7 +13,6 @@ from collections.abc import Callable, Iterable
 from typing import Final, cast
 
 from tfraft.adapters.network import raft_pb2 as pb
-from tfraft.adapters.network.futures import settle
 from tfraft.adapters.network.sockets import KEEPALIVE_IDLE_S, enable_keepalive, tolerate_busy_receiver
 from tfraft.adapters.network.tcp.frames import (
     GREETING,
@@ -35,6 +34,7 @@ from tfraft.adapters.security.login import Login
 from tfraft.core.config import BUSY_LIMIT_S
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import Unavailable
+from tfraft.support.system.futures import settle
 from tfraft.support.system.sockets import unacknowledged_bytes
 
 UNKNOWN: Final = Answer(AnswerStatus.TIMEOUT)

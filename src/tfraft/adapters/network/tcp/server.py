@@ -23,7 +23,6 @@ from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.adapters.network.access.handshake_limit import HandshakeLimit
 from tfraft.adapters.network.base_server import BaseServer
 from tfraft.adapters.network.connector import Connector
-from tfraft.adapters.network.futures import settle
 from tfraft.adapters.network.grpc.admin import AdminServer
 from tfraft.adapters.network.listening import Listener, listen
 from tfraft.adapters.network.outbox import MAX_WAITING_BYTES, MAX_WAITING_MESSAGES
@@ -36,6 +35,7 @@ from tfraft.adapters.network.tcp.sessions import ProtocolDetector, ServerContext
 from tfraft.core.configuration import ServerId
 from tfraft.ports import Handler, PeerConnection
 from tfraft.support.system.closing import uninterruptible
+from tfraft.support.system.futures import settle
 
 # The limits of the outbox are exported for the contract tests of each network (tests/testing/contracts/networks.py).
 __all__ = [

@@ -7,12 +7,12 @@ import asyncio
 from collections.abc import Callable
 from functools import partial
 
-from tfraft.adapters.network.futures import settle
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
 from tfraft.ports import OnAnswer
 from tfraft.support.record import record
+from tfraft.support.system.futures import settle
 from tfraft.testing.simulator.machine.network import SimulatedNetwork
 
 

@@ -6,7 +6,7 @@ import gc
 import pytest
 
 from tests.support.recorder import run
-from tfraft.adapters.network.futures import result_of_shared
+from tfraft.support.system.futures import result_of_shared
 
 
 def test_error_after_the_caller_has_gone_is_not_logged():
