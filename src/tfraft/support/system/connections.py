@@ -1,11 +1,13 @@
 """How many connections a process can have, and how it opens and accepts them."""
 
+import asyncio
 import errno
 import os
 import select
 import selectors
 import socket
 import sys
+from collections.abc import Iterable
 from typing import Any, Final
 
 if sys.platform == "win32":
@@ -114,3 +116,12 @@ def _ready_among(keys: list[selectors.SelectorKey], timeout_s: float) -> list[tu
         if events:
             ready.append((key, events))
     return ready
+
+
+def write_parts(transport: asyncio.WriteTransport, parts: Iterable[bytes | bytearray | memoryview]) -> None:
+    """Like `transport.writelines`. Without `sendmsg`, as on Windows, that loses data if the socket is full."""
+    if hasattr(socket.socket, "sendmsg"):
+        transport.writelines(parts)
+    else:
+        for part in parts:
+            transport.write(part)

@@ -34,6 +34,7 @@ from tfraft.adapters.security.login import Login
 from tfraft.core.config import BUSY_LIMIT_S
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import Unavailable
+from tfraft.support.system.connections import write_parts
 from tfraft.support.system.futures import settle
 from tfraft.support.system.sockets import unacknowledged_bytes
 
@@ -94,7 +95,7 @@ class TcpLink(asyncio.Protocol):
             parts: list[bytes] = []
             for message in messages:
                 parts += header(FrameKind.MESSAGE, len(message)), message
-            self._transport.writelines(parts)
+            write_parts(self._transport, parts)
             self._has_sent = True
 
     def ask(self, number: int, request: bytes, answer: asyncio.Future[Answer]) -> None:
