@@ -12,19 +12,34 @@ pytestmark = [pytest.mark.process, pytest.mark.slow]
 LAPTOP = (1366, 657)
 SMALL_PHONE = (390, 664)
 THE_REST = "#inspector:visible, #feed label:visible, #playback:visible"
-CUT_ROWS = """async () => {
-    for (let frame = 0; frame < 6; frame++) await new Promise(requestAnimationFrame);
-    const isCut = (row) => {
-        const { top, bottom } = row.getBoundingClientRect();
-        const list = row.closest("ol")?.getBoundingClientRect();
-        if (list && bottom < list.top + 1) return false;
-        const frame = list ?? (row.closest(".card") ?? document.body).getBoundingClientRect();
-        return top < frame.top - 1 || bottom > Math.min(frame.bottom, innerHeight) + 1;
-    };
-    return [...document.querySelectorAll(".card, .log-row, .node, li, p, tr, dd, button, input")]
-        .filter((row) => row.checkVisibility({ opacityProperty: true }) && isCut(row))
-        .map((row) => row.textContent);
+IS_CUT = """(row) => {
+    if (!row.checkVisibility({ opacityProperty: true })) return false;
+    const { top, bottom } = row.getBoundingClientRect();
+    const list = row.closest("ol")?.getBoundingClientRect();
+    if (list && bottom < list.top + 1) return false;
+    const frame = list ?? (row.closest(".card") ?? document.body).getBoundingClientRect();
+    return top < frame.top - 1 || bottom > Math.min(frame.bottom, innerHeight) + 1;
 }"""
+# An observer of sizes runs after the layout of a frame, and after the page's own observers. So it sees what is painted.
+CUT_ROWS = f"""async () => {{
+    for (let frame = 0; frame < 6; frame++) await new Promise(requestAnimationFrame);
+    await new Promise((resolve) => new ResizeObserver(resolve).observe(document.body));
+    return [...document.querySelectorAll(".card, .log-row, .node, li, p, tr, dd, button, input")]
+        .filter({IS_CUT})
+        .map((row) => row.textContent);
+}}"""
+RECORD_CUT_ROWS = f"""() => {{
+    window.cutRows = new Set();
+    const observer = new ResizeObserver(() => {{
+        for (const row of [...document.querySelectorAll("ol > li")].filter({IS_CUT})) cutRows.add(row.textContent);
+    }});
+    const observeAgain = () => {{
+        observer.disconnect();
+        observer.observe(document.body);
+        requestAnimationFrame(observeAgain);
+    }};
+    observeAgain();
+}}"""
 
 
 async def press(page, name):
@@ -162,6 +177,18 @@ def test_no_row_is_cut_on_a_small_laptop(nodes):
             await press(page, "More controls")
             await expect(page.locator("#inspector table")).to_be_visible()
             assert await page.evaluate(CUT_ROWS) == []
+
+    run(story(), LIMIT_S)
+
+
+def test_no_frame_shows_a_cut_row_while_the_lists_grow():
+    async def story():
+        async with dashboard() as (_, url), browsing(url, "laptop-frames", LAPTOP, may_complain=True) as page:
+            await expect(leader_in(page)).to_be_visible()
+            await page.evaluate(RECORD_CUT_ROWS)
+            for command in ('SET greeting "hello world"', "SET a hello world", "KILL n1", "INCR visits"):
+                await send(page, command)
+            assert await page.evaluate("[...cutRows]") == []
 
     run(story(), LIMIT_S)
 

@@ -9,7 +9,7 @@ import { ENTRIES_KEPT } from "../model/world.js";
 import { Refused, ask } from "../server/api.js";
 import { formatDuration } from "../text/format.js";
 import { CommandInput } from "./command_input.js";
-import { arrange, change, make, showWholeRows, write } from "./dom.js";
+import { arrange, change, make, scrollToEnd, showWholeRows, write } from "./dom.js";
 
 /**
  * @typedef {object} Request
@@ -104,7 +104,7 @@ export class CommandLineView {
     );
     if (this.#list.textContent === this.#listed) return;
     this.#listed = this.#list.textContent;
-    this.#list.scrollTop = this.#list.scrollHeight;
+    scrollToEnd(this.#list);
   }
 
   /** @param {Request} request */

@@ -96,16 +96,25 @@ export function arrange(parent, items, keyOf, create, update) {
 
 /** Hide a row while the upper edge of its scrolling list cuts it, unless no whole row would be left. @param {Element} list */
 export function showWholeRows(list) {
-  const update = () => {
-    const edges = list.getBoundingClientRect();
-    const rows = [...list.children];
-    const boxes = rows.map((row) => row.getBoundingClientRect());
-    const firstWhole = boxes.findIndex(({ top, bottom }) => top > edges.top - 1 && bottom < edges.bottom + 1);
-    rows.forEach((row, place) => change(row, "data-clipped", place === firstWhole - 1));
-  };
+  const update = () => hideCutRow(list);
   list.addEventListener("scroll", update);
   new ResizeObserver(update).observe(list);
   new MutationObserver(update).observe(list, { childList: true });
+}
+
+/** Scroll a list that shows whole rows. @param {Element} list */
+export function scrollToEnd(list) {
+  list.scrollTop = list.scrollHeight;
+  hideCutRow(list); // The scroll event comes a frame later, so a cut row would flicker.
+}
+
+/** @param {Element} list */
+function hideCutRow(list) {
+  const edges = list.getBoundingClientRect();
+  const rows = [...list.children];
+  const boxes = rows.map((row) => row.getBoundingClientRect());
+  const firstWhole = boxes.findIndex(({ top, bottom }) => top > edges.top - 1 && bottom < edges.bottom + 1);
+  rows.forEach((row, place) => change(row, "data-clipped", place === firstWhole - 1));
 }
 
 /** The element of index.html with this id. @param {string} id @returns {any} */

@@ -7,7 +7,7 @@
 import { countUpTo } from "../model/binary_search.js";
 import { DETAILS } from "../model/notable_events.js";
 import { formatTime, hueOf } from "../text/format.js";
-import { arrange, change, make, showWholeRows, write } from "./dom.js";
+import { arrange, change, make, scrollToEnd, showWholeRows, write } from "./dom.js";
 import { why } from "./why.js";
 
 const SHOWN = 60;
@@ -38,7 +38,7 @@ export class FeedView {
     });
     new ResizeObserver(() => {
       height = this.#list.clientHeight;
-      if (this.#follows) this.#list.scrollTop = this.#list.scrollHeight;
+      if (this.#follows) scrollToEnd(this.#list);
     }).observe(this.#list);
     showWholeRows(this.#list);
     const all = make("label", { class: "hint" }, this.#all, " every step");
@@ -62,7 +62,7 @@ export class FeedView {
       (moment) => line(moment, scene),
       (item, moment) => write(item.getElementsByClassName("refusal")[0], refusalIn(moment, scene)),
     );
-    if (this.#follows) this.#list.scrollTop = this.#list.scrollHeight;
+    if (this.#follows) scrollToEnd(this.#list);
   }
 }
 
