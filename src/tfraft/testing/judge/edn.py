@@ -90,7 +90,8 @@ def line_of_deepest_bracket(text: str) -> int:
         elif token.lastgroup == "close":
             depth -= 1
         if depth > deepest:
-            deepest, end = depth, token.end()
+            deepest = depth
+            end = token.end()
     return _line(text, end)
 
 
