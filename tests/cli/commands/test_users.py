@@ -148,6 +148,7 @@ def test_the_error_for_a_device_does_not_suggest_a_change_of_its_mode(capsys):
 
 
 @pytest.mark.ci
+@needs_unix("it uses a pseudo-terminal")
 def test_a_password_is_typed_twice_and_not_shown(tmp_path: Path) -> None:
     """Uses a real terminal in another process, whose complete output is checked."""
     add = [sys.executable, "-m", "tfraft", "user", "add", "ada", "--role", "read"]

@@ -29,6 +29,7 @@ def test_campaign_of_watches(first):
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(900)  # The seeds bound the search. All of them take longer than the usual timeout.
 @pytest.mark.parametrize(
     ("name", "rule"),
     [
