@@ -7,6 +7,8 @@ tf-raft beside Patroni, copy this file to `patroni/dcs/tfraft.py` there, and add
       addresses: 10.0.0.1:7001,10.0.0.2:7001,10.0.0.3:7001
 
 `user`, `password`, `tls_ca`, `tls_cert` and `tls_key` are passed to `tfraft.connect`. Citus is not supported.
+Patroni usually runs as `postgres`. Servers without TLS on the same machine refuse that account, unless it logs in as a
+user or they have `--insecure`.
 
 The leader and each member have a key that expires unless it is renewed. The version of a key is its value, which
 `SET IFEQ` compares. A watch wakes the replicas as soon as the leader's key changes or expires.

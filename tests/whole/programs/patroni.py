@@ -22,6 +22,8 @@ from tfraft.testing.chaos.chaos_cluster import ChaosCluster, wait_until
 STEP_S = 90.0
 USER = "nobody" if hasattr(os, "getuid") and os.getuid() == 0 else None
 """PostgreSQL does not run as root."""
+OPTIONS = ("--insecure",) if USER else ()
+"""As the example advises for a Patroni that runs under another account than the servers."""
 
 
 def postgresql_programs() -> Path | None:
@@ -168,7 +170,7 @@ async def check_patroni(environment: Path, logs: Path) -> bool:
     """Returns whether all steps work. The logs of Patroni remain in `logs`."""
     install_module(environment)
     with folders(logs) as folder:
-        async with ChaosCluster(folder, Random(0)) as cluster:
+        async with ChaosCluster(folder, Random(0), OPTIONS) as cluster:
             await cluster.bootstrap(3)
             addresses = ",".join(cluster.operator_addresses().values())
             members = [Member(member, folder, environment, addresses) for member in ("pg1", "pg2")]
