@@ -34,7 +34,7 @@ class ContainerMemory:
         """What is wrong with a server that has this limit, which is 0 if it has none; None if it is safe."""
         limit = f"Its container allows {self.limit_bytes // _MIB} MiB"
         if self.limit_bytes < _SMALLEST_BYTES:
-            why = f"{limit}. Half of that must stay free for snapshots, and the program alone needs 75 to 95 MB."
+            why = f"{limit}. The program alone needs 75 to 95 MB, and snapshots need room beside the data."
             remedy = "Give it at least 256 MiB."
             return SetupProblem("memory-limit", "has a container that is too small", why, remedy)
         if 0 < max_memory_bytes <= _TOLERATED_SHARE * self.limit_bytes:
