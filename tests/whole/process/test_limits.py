@@ -184,15 +184,29 @@ def test_transaction_is_discarded_if_one_of_its_commands_adds_data(site):
 @with_and_without_tls
 def test_writes_are_accepted_again_after_flushall(site, uses_tls, restarts):
     limit_bytes = LIMIT_BYTES + TLS_CODE_BYTES if uses_tls else LIMIT_BYTES
-    # Deleted values in the history would take most of the room.
-    options = f"--max-memory-bytes={limit_bytes}", "--watch-history-bytes=1"
-    server, client = start(site, *options)
+    limit = f"--max-memory-bytes={limit_bytes}"
+    server, client = start(site, limit)
     count = fill(client, at_least=15)
     client.flushall()
     if restarts:
         server.end()
-        _, client = start(site, *options)
+        _, client = start(site, limit)
     assert fill(client, at_least=15) < count + 30
+
+
+@with_and_without_tls
+def test_old_values_do_not_fill_a_small_server(site, uses_tls):
+    limit_bytes = LIMIT_BYTES + TLS_CODE_BYTES if uses_tls else LIMIT_BYTES
+    _, client = start(site, f"--max-memory-bytes={limit_bytes}")
+    # Small and large strings each have a history.
+    values = {number: bytes(900 + number) for number in range(250)}
+
+    def overwrites():
+        with suppress(redis.exceptions.OutOfMemoryError):
+            return client.mset(values)
+
+    for _ in range(200):
+        eventually(overwrites, "room for the new values")
 
 
 @with_and_without_tls
