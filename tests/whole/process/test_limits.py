@@ -42,6 +42,13 @@ def uses_tls():
 
 
 @pytest.fixture
+def small_limit(uses_tls):
+    """The option for a memory limit that leaves the same room with and without TLS."""
+    limit_bytes = LIMIT_BYTES + TLS_CODE_BYTES if uses_tls else LIMIT_BYTES
+    return f"--max-memory-bytes={limit_bytes}"
+
+
+@pytest.fixture
 def site(tmp_path, mounts, uses_tls):
     with OptionalTlsSite(tmp_path, uses_tls) as site:
         yield site
@@ -182,22 +189,19 @@ def test_transaction_is_discarded_if_one_of_its_commands_adds_data(site):
 
 @pytest.mark.parametrize("restarts", [False, True])
 @with_and_without_tls
-def test_writes_are_accepted_again_after_flushall(site, uses_tls, restarts):
-    limit_bytes = LIMIT_BYTES + TLS_CODE_BYTES if uses_tls else LIMIT_BYTES
-    limit = f"--max-memory-bytes={limit_bytes}"
-    server, client = start(site, limit)
+def test_writes_are_accepted_again_after_flushall(site, small_limit, restarts):
+    server, client = start(site, small_limit)
     count = fill(client, at_least=15)
     client.flushall()
     if restarts:
         server.end()
-        _, client = start(site, limit)
+        _, client = start(site, small_limit)
     assert fill(client, at_least=15) < count + 30
 
 
 @with_and_without_tls
-def test_old_values_do_not_fill_a_small_server(site, uses_tls):
-    limit_bytes = LIMIT_BYTES + TLS_CODE_BYTES if uses_tls else LIMIT_BYTES
-    _, client = start(site, f"--max-memory-bytes={limit_bytes}")
+def test_old_values_do_not_fill_a_small_server(site, small_limit):
+    _, client = start(site, small_limit)
     # Small and large strings each have a history.
     values = {number: bytes(900 + number) for number in range(250)}
 
