@@ -4,7 +4,6 @@ Models are encoded and decoded by the names of their attributes, in all versions
 JSON that has aliases instead.
 """
 
-import inspect
 import re
 import sys
 from collections.abc import Callable, Collection, Iterator, MappingView
@@ -21,6 +20,7 @@ import msgspec
 from tfraft.objects.values.kind import EMPTY_FACTORIES, RecordKind, Refusal
 from tfraft.objects.values.markers import NotRenamedFrom, StoredAs
 from tfraft.objects.values.type_parts import is_union, unwrap_type
+from tfraft.support.signatures import signature_of
 
 OLDEST_PYDANTIC: Final = (2, 9)
 MAX_ERRORS: Final = 100
@@ -167,7 +167,7 @@ class Model(RecordKind):
         """Returns a validated model. Raises ValueError."""
         validate: Callable[..., Any] = self.cls.model_validate_json
         is_inherited = validate.__module__ == "pydantic.main"
-        if not is_inherited and "by_name" in inspect.signature(validate).parameters:
+        if not is_inherited and "by_name" in signature_of(validate).parameters:
             return partial(validate, by_alias=self._ignores_by_name, by_name=True)
         if self.aliases:
             return self._reader_by_name(self.cls.__pydantic_validator__, self._schema(), self._ignores_by_name)
@@ -344,7 +344,7 @@ def _call_validator(function: Callable[..., Any], *arguments: Any) -> Any:
 
 @lru_cache(1024)
 def _required_count(function: Callable[..., Any]) -> int:
-    return sum(parameter.default is parameter.empty for parameter in inspect.signature(function).parameters.values())
+    return sum(parameter.default is parameter.empty for parameter in signature_of(function).parameters.values())
 
 
 def _unconstrained(annotation: Any, outer: tuple[Any, ...] = ()) -> Any:
