@@ -1,4 +1,4 @@
-"""A client in a process that ends, or that forks, as with gunicorn --preload, Celery and multiprocessing.
+"""A client in a process that ends, or that forks, as with gunicorn --preload and Celery.
 
 Each test runs a program with the address of a server. `child` forks it, and returns the result of the child.
 """

@@ -1,6 +1,6 @@
 """Gives a blocking client a separate connection in each forked process.
 
-A forked child (gunicorn --preload, Celery, multiprocessing) has a copy of the client, but not its background thread.
+A forked child (gunicorn --preload, Celery) has a copy of the client, but not its background thread.
 The child shares the sockets and the epoll instance with its parent, so even closing them would disturb the parent. The
 child therefore does not touch them, and connects again at its first call. It detects the fork by its process id, since
 uWSGI does not run the hooks of `os.register_at_fork`.
@@ -16,6 +16,7 @@ from weakref import WeakSet
 from tfraft.client.background import BackgroundLoop
 from tfraft.client.sending.routing import ClusterClient
 from tfraft.errors import ClientClosed
+from tfraft.support.system.process_bound import ProcessBound
 
 type Connection = tuple[ClusterClient, Callable[[], Coroutine[Any, Any, None]]]
 """A client, and a function that closes it with everything it uses."""
@@ -23,7 +24,7 @@ type Connect = Callable[[ClusterClient | None], Coroutine[Any, Any, Connection]]
 """Connects to the cluster. The argument is the client of the parent, if this process was forked."""
 
 
-class ForkSafeConnection:
+class ForkSafeConnection(ProcessBound):
     """A ClusterClient and its background loop. Connects on construction, and raises the same errors as `connect`."""
 
     def __init__(self, connect: Connect, *, use_uvloop: bool = True) -> None:
