@@ -248,9 +248,25 @@ def test_missing_python_is_reported_on_one_line(tree: Path) -> None:
 
 def test_machine_without_a_suitable_python_is_reported_on_one_line(tree):
     makefile = tree / "Makefile"
-    makefile.write_text(re.sub(r"(/usr/bin/)?python3[.\d]*", "false", makefile.read_text("utf-8")), "utf-8")
+    makefile.write_text(re.sub(r"(/usr/bin/)?python(3|\$\(1\))", "false", makefile.read_text("utf-8")), "utf-8")
     done = make(tree, "start")
     assert (done.returncode, done.stderr.count("\n"), "needs Python 3.14 or 3.15" in done.stderr) == (2, 1, True)
+
+
+@pytest.mark.parametrize(
+    ("name", "condition"),
+    [("python3.14", '"$PYENV_VERSION" = 3.14'), ("python3", "! -e .python-version")],
+    ids=["installed version", "global version"],
+)
+def test_python_that_pyenv_hides_in_this_folder_is_found(tree_set_up, name, condition):
+    shims = tree_set_up / "shims"
+    for hidden in ("python3", "python3.14", "python3.15"):
+        write_program(shims / hidden, "#!/bin/sh\nexit 127\n")
+    write_program(shims / name, f'#!/bin/sh\n[ {condition} ] && exec {sys.executable} "$@"\n')
+    (tree_set_up / ".python-version").write_text("3.15\n", "utf-8")
+    makefile = tree_set_up / "Makefile"
+    makefile.write_text(makefile.read_text("utf-8").replace("/usr/bin/python3", "false"), "utf-8")
+    assert make(tree_set_up, "start", PATH=f"{shims}:{os.environ['PATH']}").stdout == "tf-raft start\n"
 
 
 @pytest.mark.parametrize(
