@@ -5,7 +5,7 @@ from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-AXE = "axe-core@4.14.1"
+AXE = "axe-core@4.14.2"
 SERIOUS = """async () => (await axe.run({ resultTypes: ["violations"], preload: false, iframes: false })).violations
     .filter(({ impact }) => impact === "serious" || impact === "critical")
     .flatMap(({ id, nodes }) => nodes.slice(0, 4).map((node) => `${id}: ${node.target} ${node.failureSummary}`))"""

@@ -31,8 +31,8 @@ ROOT = HERE.parents[2]
 FOLDER = ROOT / "build" / "programs"
 NODE_PACKAGES = (
     *("bee-queue@2.0.0", "bull@4.16.5"),
-    *("bullmq@6.9.0", "ioredis@6.2.0", "redis@6.4.0", "rate-limiter-flexible@11.6.2", "rate-limit-redis@6.0.1"),
-    *("connect-redis@9.0.0", "express-session@1.19.0", "express-rate-limit@8.7.6", "keyv@5.6.0", "@keyv/redis@5.1.6"),
+    *("bullmq@6.9.14", "ioredis@6.2.0", "redis@6.4.0", "rate-limiter-flexible@11.10.0", "rate-limit-redis@6.0.2"),
+    *("connect-redis@11.0.0", "express-session@1.19.0", "express-rate-limit@8.7.6", "keyv@6.3.0", "@keyv/redis@6.3.0"),
 )
 SMALL_IN_NODE = ("bee-queue", "connect-redis", "keyv", "rate-limit-redis", "rate-limiter-flexible")
 """The programs in small.mjs."""

@@ -44,7 +44,8 @@ const small = {
     }),
   "connect-redis": () =>
     nodeRedis(async (client) => {
-      const { RedisStore } = load("connect-redis");
+      // It exports only to `import`, which would not look in MODULES.
+      const { RedisStore } = load("./node_modules/connect-redis");
       const store = new RedisStore({ client });
       await store.set("id", { cookie: {}, n: 1 });
       assert.equal((await store.get("id")).n, 1);
