@@ -7,16 +7,17 @@ import signal
 import tempfile
 from collections.abc import Mapping
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import Any, Final
 
+import click
 import uvloop
 
 from tfraft.cli.clones import require_code_of_clone
 from tfraft.cli.exit_codes import ExitCode
-from tfraft.cli.options import AsJson, checked_page, command_option
+from tfraft.cli.options import checked_page, json_option
 from tfraft.cli.output.results import print_result
+from tfraft.cli.parameter_types import KEYWORD, PATH
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.errors import SettingError
 from tfraft.server.config.user_paths import as_argument
@@ -51,28 +52,47 @@ LEAST_PER_MINUTE: Final = 600
 """A run with fewer operations than this is too short to prove anything."""
 
 
-_option = partial(command_option, "chaos")
-
-Minutes = Annotated[float, _option("--minutes", "M", "The duration of fault injection.")]
-Faults = Annotated[str, _option("--faults", "all|none|list|NAME,…", "The faults to inject; list shows all of them.")]
-Nodes = Annotated[int, _option("--nodes", "N", "Number of servers, from 3 to 9.")]
-Clients = Annotated[int, _option("--clients", "N", "Number of clients; 8 or more include all kinds.")]
-Seed = Annotated[
-    int | None, _option("--seed", "N", "Determines the order of faults and the affected servers.  [default: random]")
-]
-Html = Annotated[str | None, _option("--html", "FILE", "Also write a page with charts.")]
-
 PREFIX: Final = "tf-raft-chaos-"
 
 
+@click.option(
+    "--minutes",
+    metavar="M",
+    type=float,
+    default=1.0,
+    envvar="TFRAFT_CHAOS_MINUTES",
+    help="The duration of fault injection.",
+)
+@click.option(
+    "--faults",
+    metavar="all|none|list|NAME,…",
+    type=KEYWORD,
+    default="all",
+    envvar="TFRAFT_CHAOS_FAULTS",
+    help="The faults to inject; list shows all of them.",
+)
+@click.option(
+    "--nodes", metavar="N", type=int, default=3, envvar="TFRAFT_CHAOS_NODES", help="Number of servers, from 3 to 9."
+)
+@click.option(
+    "--clients",
+    metavar="N",
+    type=int,
+    default=8,
+    envvar="TFRAFT_CHAOS_CLIENTS",
+    help="Number of clients; 8 or more include all kinds.",
+)
+@click.option(
+    "--seed",
+    metavar="N",
+    type=int,
+    envvar="TFRAFT_CHAOS_SEED",
+    help="Determines the order of faults and the affected servers.  [default: random]",
+)
+@click.option("--html", metavar="FILE", type=PATH, envvar="TFRAFT_CHAOS_HTML", help="Also write a page with charts.")
+@json_option
 def command(
-    minutes: Minutes = 1.0,
-    faults: Faults = "all",
-    nodes: Nodes = 3,
-    clients: Clients = 8,
-    seed: Seed = None,
-    html: Html = None,
-    as_json: AsJson = False,
+    minutes: float, faults: str, nodes: int, clients: int, seed: int | None, html: str | None, as_json: bool
 ) -> int:
     """It starts the servers itself, and puts them under load over the Redis protocol."""
     if faults == "list":

@@ -5,14 +5,21 @@ from collections.abc import Sequence
 
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.cli.exit_codes import ExitCode
-from tfraft.cli.options import AsJson, Connect, Timeout, Yes, checked_timeout, with_credential_options
+from tfraft.cli.options import (
+    checked_timeout,
+    connect_option,
+    json_option,
+    timeout_option,
+    with_credential_options,
+    yes_option,
+)
 from tfraft.cli.prompt import banner
 from tfraft.cli.prompt.event_watcher import EventWatcher
 from tfraft.cli.prompt.session_runner import SessionSettings, run_session
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.clusters.cluster import Cluster
 from tfraft.clusters.remote.cluster import RemoteCluster
-from tfraft.server.config.addresses import LOCAL_SERVER, addresses_in
+from tfraft.server.config.addresses import addresses_in
 from tfraft.support.system import loops
 from tfraft.support.system.console import is_terminal
 from tfraft.support.terminal.escapes import escaped
@@ -31,14 +38,12 @@ Exit codes:
 """
 
 
+@connect_option()
+@json_option
+@timeout_option()
+@yes_option
 @with_credential_options
-def command(
-    credentials: Credentials,
-    connect: Connect = LOCAL_SERVER,
-    as_json: AsJson = False,
-    timeout_s: Timeout = 10.0,
-    yes: Yes = False,
-) -> int:
+def command(credentials: Credentials, connect: str, as_json: bool, timeout_s: float, yes: bool) -> int:
     """Without a terminal, it executes the lines of standard input."""
     addresses = addresses_in(connect)
     settings = SessionSettings(as_json, yes, checked_timeout(timeout_s))

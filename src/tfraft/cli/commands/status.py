@@ -5,7 +5,7 @@ from typing import Final
 
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.cli.exit_codes import ExitCode
-from tfraft.cli.options import AsJson, Connect, Timeout, checked_timeout, with_credential_options
+from tfraft.cli.options import checked_timeout, connect_option, json_option, timeout_option, with_credential_options
 from tfraft.cli.output.answers import Failure, FailureOutcome
 from tfraft.cli.output.one_command import command_output
 from tfraft.cli.prompt.verbs.status import show_status
@@ -13,7 +13,7 @@ from tfraft.cli.signals import run_until_signal
 from tfraft.clusters import health
 from tfraft.clusters.remote.members import RemoteMembers
 from tfraft.node.reporting.status import ObjectCondition
-from tfraft.server.config.addresses import LOCAL_SERVER, addresses_in
+from tfraft.server.config.addresses import addresses_in
 from tfraft.support.system import loops
 from tfraft.support.terminal.escapes import escaped
 from tfraft.support.terminal.streams import print_to_stderr
@@ -35,10 +35,11 @@ _GRACE_S: Final = 20.0
 """Is added to the timeout, as at the prompt: a status takes several requests."""
 
 
+@connect_option()
+@json_option
+@timeout_option()
 @with_credential_options
-def command(
-    credentials: Credentials, connect: Connect = LOCAL_SERVER, as_json: AsJson = False, timeout_s: Timeout = 10.0
-) -> int:
+def command(credentials: Credentials, connect: str, as_json: bool, timeout_s: float) -> int:
     """If the addresses lead to several clusters, it shows one of them, and ends with 5."""
     cluster = RemoteMembers(addresses_in(connect), credentials)
     limit_s = checked_timeout(timeout_s) + _GRACE_S

@@ -13,7 +13,7 @@ import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from tfraft.support.system.platforms import IS_WINDOWS
 
@@ -31,6 +31,17 @@ _SPECIAL_IN_QUOTES: Final = re.compile(r'["“”„$`]|%.*%')
 _WORD_PART: Final = re.compile(
     r"""(?<!\S)'(?P<single>[^']*)' | "(?P<double>[^"]*)" | (?P<open>"|(?<!\S)') | (?P<bare>[^\s"]+)""", re.VERBOSE
 )
+_INTERACTIVE_SHELLS: Final = frozenset(
+    {"bash", "zsh", "fish", "pwsh", "powershell", "cmd", "csh", "tcsh", "ksh", "nu", "elvish", "xonsh"}
+)
+"""Without sh and dash, which usually run a script or a Makefile for the user's own shell."""
+
+
+class Shell(NamedTuple):
+    """A shell: its name, such as bash or pwsh, and the program that starts it."""
+
+    name: str
+    program: str
 
 
 def which(program: str) -> str | None:
@@ -148,6 +159,33 @@ def _is_in_powershell() -> bool:
             if name == "cmd.exe" and "/c" not in map(str.lower, parent.cmdline()):
                 return False
     return False
+
+
+def current_shell() -> Shell | None:
+    """The nearest shell among the parents of this process, or else the one in SHELL; None if there is neither.
+
+    SHELL alone is not enough: it names the login shell, also after the user has started another one."""
+    import psutil
+
+    with suppress(psutil.Error, OSError):
+        for parent in psutil.Process().parents():
+            name = parent.name().lower().removesuffix(".exe")
+            if name in _INTERACTIVE_SHELLS:
+                return Shell(name, parent.exe() or name)
+    program = os.environ.get("SHELL")
+    return Shell(Path(program).stem, program) if program else None
+
+
+def bash_version(program: str) -> tuple[int, int] | None:
+    """The major and the minor version of this bash; None if it does not run, or does not report them."""
+    import subprocess
+
+    try:
+        printed = subprocess.run([program, "--version"], capture_output=True, check=False).stdout
+    except OSError:
+        return None
+    found = re.search(rb"([0-9]+)\.([0-9]+)\.[0-9]+", printed)
+    return (int(found[1]), int(found[2])) if found else None
 
 
 def activation_command() -> str:
