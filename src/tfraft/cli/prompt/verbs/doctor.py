@@ -1,5 +1,10 @@
 """DOCTOR: finds problems of the cluster, explains them, and suggests solutions."""
 
+# `tf-raft doctor` needs only `describe`.
+__lazy_modules__ = [
+    "tfraft.cli.prompt.verb",
+]
+
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
