@@ -8,7 +8,6 @@ import pydantic
 import pydantic.v1
 import pytest
 from pydantic import AliasChoices, AliasPath, BaseModel, Field
-from pydantic.alias_generators import to_camel
 
 from tests.objects.holder import Holder, echoing
 from tests.objects.recorded_models import VALUES, Camel, as_field, codecs_for, field_for, recording_of
@@ -103,22 +102,9 @@ def test_validation_alias_finds_a_stored_value(alias):
     assert ValueCodec("x", Account).decode(b'{"credits":60,"old":{"credits":60}}').balance == 60
 
 
-@pytest.mark.skipif(not pydantic.VERSION.startswith(("2.9.", "2.10.")), reason="needs an old pydantic")
-def test_validator_of_the_input_still_gets_aliases_with_an_old_pydantic():
-    class Account(BaseModel, alias_generator=to_camel):
-        credit_limit: int = 0
-
-        @pydantic.model_validator(mode="before")
-        @classmethod
-        def as_number(cls, data):
-            return {"creditLimit": int(data["creditLimit"])}
-
-    assert echoing(Account).echo.blocking(Account(creditLimit="5")).credit_limit == 5
-
-
 def test_model_of_an_unsupported_version_is_refused(monkeypatch):
-    monkeypatch.setattr(pydantic, "VERSION", "2.5.3")
-    with pytest.raises(SettingError, match=r"`Camel` needs pydantic 2\.\d+ or newer, not 2\.5\.3"):
+    monkeypatch.setattr(pydantic, "VERSION", "2.11.7")
+    with pytest.raises(SettingError, match=r"`Camel` needs pydantic 2\.12 or newer, not 2\.11\.7"):
         Holder({"x": list[Camel]})
 
 

@@ -1,7 +1,6 @@
 """Support for pydantic's models and `ValidationError`. Only this file uses pydantic, and only if the application does.
 
-Models are encoded and decoded by the names of their attributes, in all versions of pydantic. `renaming.py` translates
-JSON that has aliases instead.
+Models are encoded and decoded by the names of their attributes. `renaming.py` translates JSON that has aliases instead.
 """
 
 import re
@@ -22,11 +21,9 @@ from tfraft.objects.values.markers import NotRenamedFrom, StoredAs
 from tfraft.objects.values.type_parts import is_union, unwrap_type
 from tfraft.support.signatures import signature_of
 
-OLDEST_PYDANTIC: Final = (2, 9)
+OLDEST_PYDANTIC: Final = (2, 12)
 MAX_ERRORS: Final = 100
 
-_READS_NAMES_SINCE: Final = (2, 11)
-"""The first version of pydantic that can read attributes by name although they have aliases."""
 _WRAPS_NAMES_SINCE: Final = (2, 14)
 """Older versions of pydantic ignore the option to read by name within a wrap validator."""
 _VALIDATION_INFO: Final = SimpleNamespace(context=None, config=None, mode="json", data=None, field_name=None)
@@ -155,11 +152,9 @@ class Model(RecordKind):
     @cached_property
     def as_json(self) -> Callable[..., bytes]:
         """Returns the JSON of a model, from which `from_json` builds it again. Takes `exclude_unset`."""
-        options: dict[str, Any] = {"by_alias": False, "round_trip": True, "warnings": False}
+        options = {"by_alias": False, "round_trip": True, "warnings": False, "fallback": _real_collection}
         if self.cls.model_dump_json.__module__ == "pydantic.main":  # Without this wrapper, it takes half as long.
-            return partial(self.cls.__pydantic_serializer__.to_json, fallback=_real_collection, **options)
-        if _version() >= _READS_NAMES_SINCE:
-            options["fallback"] = _real_collection
+            return partial(self.cls.__pydantic_serializer__.to_json, **options)
         return lambda model, **more: model.model_dump_json(**options, **more).encode()
 
     @cached_property
@@ -170,19 +165,8 @@ class Model(RecordKind):
         if not is_inherited and "by_name" in signature_of(validate).parameters:
             return partial(validate, by_alias=self._ignores_by_name, by_name=True)
         if self.aliases:
-            return self._reader_by_name(self.cls.__pydantic_validator__, self._schema(), self._ignores_by_name)
+            return partial(self.cls.__pydantic_validator__.validate_json, by_alias=self._ignores_by_name, by_name=True)
         return self.cls.__pydantic_validator__.validate_json if is_inherited else validate
-
-    def _reader_by_name(self, validator: Any, schema: Any, by_alias: bool = False) -> Callable[[bytes], Any]:
-        if _version() >= _READS_NAMES_SINCE:
-            validate = validator.validate_json
-            return lambda data: validate(data, by_alias=by_alias, by_name=True)
-        options = self._options(*_REPRESENTATION_OPTIONS, "hide_input_in_errors")
-        validator = import_module("pydantic_core").SchemaValidator(_with_names_first(schema), options)
-        return validator.validate_json  # type: ignore[no-any-return]
-
-    def _options(self, *prefixes: str) -> dict[str, Any]:
-        return {name: value for name, value in self.cls.model_config.items() if name.startswith(prefixes)}
 
     def _schema(self) -> Any:
         if not self.cls.__pydantic_complete__:
@@ -214,16 +198,9 @@ class Model(RecordKind):
         written = label if aliases.written == name else aliases.written
         return Aliases(written, [path for path in aliases.read if path != [name]])
 
-    @property
-    def sends_aliases(self) -> bool:
-        """Whether arguments need aliases for a leader of release 0.3.0 with this version of pydantic."""
-        return _version() < _READS_NAMES_SINCE
-
     @cached_property
     def expects_aliases(self) -> bool:
         """Whether input must have aliases, because it passes through code of the user before pydantic reads it."""
-        if self.sends_aliases:
-            return self.reads_input or self.cls.__pydantic_custom_init__
         has_constructor = self.cls.__pydantic_custom_init__ and not self.cls.model_config.get("validate_by_name")
         return has_constructor or self._ignores_by_name
 
@@ -257,20 +234,19 @@ class Model(RecordKind):
         return self._decoder(Annotated[annotation, *steps] if steps else annotation)
 
     def _decoder(self, annotation: Any) -> Callable[[bytes], Any]:
+        config = self.cls.model_config
+        options = {name: value for name, value in config.items() if name.startswith(_REPRESENTATION_OPTIONS)}
         # Within a tuple, since pydantic takes no options for a type that may have its own.
-        adapter = import_module("pydantic").TypeAdapter(
-            tuple[annotation], config=self._options(*_REPRESENTATION_OPTIONS)
-        )
-        validate = self._reader_by_name(adapter.validator, adapter.core_schema)
-        return lambda data: validate(b"[%b]" % data)[0]
+        adapter = import_module("pydantic").TypeAdapter(tuple[annotation], config=options)
+        validate = adapter.validator.validate_json
+        return lambda data: validate(b"[%b]" % data, by_alias=False, by_name=True)[0]
 
     def default_of(self, name: str, others: dict[str, Any]) -> Any:
         """The default of a field, whose factory may depend on the `others`. Raises LookupError if it has none."""
         field = self.cls.model_fields[name]
         if field.is_required():
             raise LookupError(name)
-        takes_others = getattr(field, "default_factory_takes_validated_data", False)
-        return field.default_factory(others) if takes_others else field.get_default(call_default_factory=True)
+        return field.get_default(call_default_factory=True, validated_data=others)
 
     def construct(self, fields: dict[str, Any], given: dict[str, Any]) -> Any:
         """Like `model_construct`, which would also run `model_post_init`. `given` is what JSON has, by name."""
@@ -398,18 +374,6 @@ def _paths_of(field: Any) -> list[list[Any]]:
     if isinstance(alias, str):
         return [[alias]]
     return alias if isinstance(alias[0], list) else [alias]
-
-
-def _with_names_first(schema: Any) -> Any:
-    """A copy that finds each attribute by its name, for versions of pydantic that have no option for that."""
-    parts = {key: _with_names_first(part) for key, part in _parts_of(schema).items()}
-    if not parts:
-        return schema
-    copy = schema | parts if type(schema) is dict else type(schema)(parts.values())
-    for name, field in _own_fields(copy).items():
-        if paths := _paths_of(field):
-            field["validation_alias"] = [[name], *paths]
-    return copy
 
 
 # --- ValidationError, which has no constructor, and is made from its list of errors ---

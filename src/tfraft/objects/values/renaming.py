@@ -4,7 +4,7 @@ An attribute has up to four keys:
 
     python      what msgspec and pydantic write and read, and all other files here expect
     stored      what is stored and sent. It differs if the attribute is `StoredAs` another name.
-    alias       what release 0.3.0 has stored and sent within a model, if pydantic was older than 2.11
+    alias       what release 0.3.0 has stored within a model, if pydantic was older than 2.11
     expected    the alias for input to a model that cannot read it by name
 
 JSON is parsed only where its type has such attributes, and all other bytes stay as they are. In a union, the form says
@@ -197,8 +197,7 @@ class Renaming:
         self.is_input = is_input
         self._root = _TypeNode([], None, []).inner([annotation], None)
         models = _models_with_aliases(annotation)
-        self._sends_aliases = is_input and any(model.sends_aliases for model in models)
-        self.changes_output = self._root.has_renamed or self._sends_aliases
+        self.changes_output = self._root.has_renamed
         """Whether `written` is needed."""
         expects_aliases = is_input and bool(models) and any(map(_expects_aliases, kinds_in(annotation)))
         applies_to_all = self._root.has_renamed or expects_aliases
@@ -214,8 +213,7 @@ class Renaming:
     def written(self, data: bytes, classes: Classes) -> bytes:
         """Convert JSON from the keys that the libraries write to the keys that are stored or sent."""
         translation = _Translation(self, classes, is_reading=False, as_input=False)
-        style = "alias" if self._sends_aliases else "stored"
-        return msgspec.json.encode(translation.translated(msgspec.Raw(data), self._root, "$", style))
+        return msgspec.json.encode(translation.translated(msgspec.Raw(data), self._root, "$", "stored"))
 
     def read(self, data: Any, classes: Classes, *, as_input: bool) -> tuple[Any, Classes]:
         """Convert stored or sent JSON to the keys that the libraries read.
