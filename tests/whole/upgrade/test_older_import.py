@@ -4,7 +4,7 @@ import pytest
 
 from tests.support.server_processes import CALM, Site
 from tests.support.systems import skip_module_on_windows
-from tests.whole.upgrade.releases import RELEASES, last_release_before
+from tests.whole.upgrade.releases import WITH_WRITES, last_release_before
 from tfraft import connect
 from tfraft.store import replies
 
@@ -21,20 +21,32 @@ COMMANDS = [
     *([b"LREM", b"list", b"0", member] for member in MEMBERS[:6]),
 ]
 WITH_IMPORT = [
-    pytest.param(release, marks=pytest.mark.ci if release == last_release_before(7) else ())
-    for release in RELEASES
-    if release.package_version != "0.1.0"
+    pytest.param(release, marks=pytest.mark.ci if release == WITH_WRITES[0] else ()) for release in WITH_WRITES
 ]
 
 
-@pytest.mark.parametrize("release", WITH_IMPORT, ids=str)
-def test_short_batch_of_slow_commands_is_imported_completely(release, tmp_path, tmp_path_factory):
-    file = tmp_path / "commands.resp"
-    file.write_bytes(b"".join(b"*%d\r\n" % len(words) + b"".join(map(replies.bulk, words)) for words in COMMANDS))
+@pytest.fixture
+def site(tmp_path):
     with Site(tmp_path) as site:
         site.found("n1", CALM)
         site.wait_for_leader("n1")
-        done = site.run("import", str(file), "--connect", site.address("n1"), source=release.source(tmp_path_factory))
-        assert done.returncode == 0, done.stderr
-        with connect(site.address("n1")) as client:
-            assert (client.dbsize(), client.llen("list")) == (8, len(MEMBERS) - 6)
+        yield site
+
+
+def run_import(site, source):
+    file = site.path / "commands.resp"
+    file.write_bytes(b"".join(b"*%d\r\n" % len(words) + b"".join(map(replies.bulk, words)) for words in COMMANDS))
+    return site.run("import", str(file), "--connect", site.address("n1"), source=source)
+
+
+@pytest.mark.parametrize("release", WITH_IMPORT, ids=str)
+def test_short_batch_of_slow_commands_is_imported_completely(site, release, tmp_path_factory):
+    done = run_import(site, release.source(tmp_path_factory))
+    assert done.returncode == 0, done.stderr
+    with connect(site.address("n1")) as client:
+        assert (client.dbsize(), client.llen("list")) == (8, len(MEMBERS) - 6)
+
+
+def test_import_that_cannot_repeat_the_end_of_a_batch_reports_an_incomplete_target(site, tmp_path_factory):
+    done = run_import(site, last_release_before(7).source(tmp_path_factory))
+    assert (done.returncode, "The target may be incomplete" in done.stderr) == (4, True)

@@ -40,7 +40,7 @@ class UnreadTime:
             self._changed_at = now
 
     def measure(self, sent_at: float, now: float) -> float:
-        """How long a request has waited that is read now. Older clients state no `sent_at`, which is then 0."""
+        """How long a request has waited that is read now. `sent_at` is 0 if the client does not state it."""
         self._advance(now)
         if not sent_at or not isfinite(sent_at):
             return 0.0

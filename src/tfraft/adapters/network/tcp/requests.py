@@ -4,13 +4,13 @@
     ANSWER    number of the request (8 bytes) · 1 with the last part, else 0 (1 byte) · an Answers message
 
 A REQUEST of kind 11 asks the server to identify itself; the response in its answer is an Identification message. The
-request may contain the client's last Identification (see `announcements.py`); older servers ignore that.
+request may contain the client's last Identification (see `announcements.py`).
 
 The client chooses the number, which links answers to requests. The parts of one answer arrive in order, but parts of
 other answers can be between them. An empty first part says that the request was discarded, and that its answer will ask
-for it again (see `connection_budget.py`). It changes nothing for older clients.
+for it again (see `connection_budget.py`).
 
-The message of a request may begin with the field `sent_at` (see `unread_time.py`), which older servers skip.
+The message of a request may begin with the field `sent_at` (see `unread_time.py`).
 """
 
 from struct import Struct

@@ -1,8 +1,7 @@
 """Shortens a batch of slow built-in commands to one time slice, before it enters the log.
 
 The sender repeats the rest. A batch of Redis clients is split with a TF.CUT (see `store/transactions.py`). In a batch
-that the Python client has combined, the remaining calls are refused. Older clients get their whole batch: up to release
-0.4.0, `tf-raft import` stopped at a refused command.
+that the Python client has combined, the remaining calls are refused.
 """
 
 from typing import Final
@@ -26,8 +25,7 @@ def first_parts_of(request: ClientRequest, count: int, *, is_followed: bool) -> 
         return None
     rest = len(parts) - count
     if not request.in_order:
-        may_refuse_rest = len(parts) <= MAX_COMBINED_CALLS and not request.needs_whole_batch
-        if rest and may_refuse_rest:
+        if rest and len(parts) <= MAX_COMBINED_CALLS:
             return join_commands(parts[:count] + [NOT_EXECUTED] * rest)
         return None
     if (rest or is_followed) and may_split_before(parts, count):
