@@ -30,7 +30,7 @@ def test_released_server_is_too_old_once_the_version_has_moved():
 
 
 def test_released_server_is_not_too_old_before():
-    assert found(too_old, node("n1", 2, member_versions={"n2": 2}), released("n2")) == []
+    assert found(too_old, node("n1", 2), released("n2")) == []
 
 
 @pytest.mark.parametrize(("version", "count"), [(0, 1), (6, 1), (7, 0)])
