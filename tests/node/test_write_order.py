@@ -8,7 +8,6 @@ from tests.node.test_state_machine_errors import Bank
 from tests.support.node_lab import Lab
 from tfraft.core.messages import AppendEntriesReply
 from tfraft.core.requests import AnswerStatus, ClientRequest, RegisterClient
-from tfraft.store.envelope import CommandEnvelope
 
 
 class Journal(Bank):
@@ -52,9 +51,3 @@ def test_repeated_write_gets_its_response_and_an_overtaken_one_a_refusal(lab):
         send(lab, number)
         commit(lab)
     assert [answer.status for answer in lab.answers[3:]] == [AnswerStatus.OK, AnswerStatus.REFUSED]
-
-
-def test_entry_has_the_format_that_all_releases_can_read(lab):
-    send(lab, 1)
-    log = lab.node.raft.state.log
-    assert not CommandEnvelope.decode(log.entry(log.last_index).data).in_order

@@ -34,13 +34,6 @@ def test_session_has_ended_only_if_it_is_missing_and_a_later_one_exists():
     assert [sessions.has_ended(client_id) for client_id in (5, 6, 7, 8)] == [True, False, False, False]
 
 
-def test_session_is_past_the_numbers_below_an_executed_one():
-    sessions = Sessions(Store())
-    sessions.register(5, Registration(1, 1000, 10).encode())
-    sessions.apply(CommandEnvelope(1, INCR, 5, 7, 6).encode())
-    assert [sessions.is_past(*numbers) for numbers in ((5, 7), (5, 6), (4, 6))] == [False, True, False]
-
-
 def test_request_is_refused_forever_if_it_was_acknowledged_or_its_session_has_ended():
     sessions = Sessions(Store())
     sessions.register(5, Registration(1, 1000, 10).encode())

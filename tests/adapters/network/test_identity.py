@@ -11,6 +11,7 @@ from grpc import StatusCode
 from tests.adapters.network.grpc_lab import OK, foreign_server, raw_client, serving, status_of, streaming, unary
 from tests.support.recorder import Recorder, eventually, run, vote
 from tfraft.adapters.network import raft_pb2 as pb
+from tfraft.adapters.network.connector import Connector
 from tfraft.adapters.network.grpc import peer as peer_module
 from tfraft.adapters.network.grpc.channel import Context
 from tfraft.adapters.network.grpc.server import GrpcServer, Identification, LeaderInfo, connect, connector, identify
@@ -320,3 +321,19 @@ def test_hello_of_a_release_without_cluster_versions_is_refused_once_there_is_on
     identity.versions = Versions(logged, 3)
     claim = read_hello(b'{"cluster_id":"ours","caller":"n1","called":"n2","version":"1"}')
     assert bool(identity.objection(claim)) == is_refused
+
+
+@pytest.mark.parametrize(
+    ("versions", "protocol"),
+    [(Versions(0, 0), "1.1"), (Versions(0, 7), "1"), (Versions(7, 7), "1.1")],
+    ids=["own state machine", "no version in the log", "a version in the log"],
+)
+def test_node_that_may_write_states_a_protocol_that_the_first_release_refuses(versions, protocol):
+    connect = Connector(lambda server_id, address, claim: claim, "ours", "n1")
+    connect.versions = versions
+    assert connect("n2", "n2:1")().version == protocol
+
+
+def test_client_states_the_protocol_that_all_releases_accept():
+    connect = Connector(lambda server_id, address, claim: claim, "ours", "")
+    assert connect("n2", "n2:1")().version == "1"

@@ -199,7 +199,7 @@ def test_refused_node_retries_after_a_long_pause_and_drops_messages_meanwhile(
             again.clear()
 
         async def meet(wire: RawConnection) -> None:
-            await wire.reader.readexactly(len(hello(Claim("ours", "n1", "n2"))))
+            await wire.reader.readexactly(len(hello(Claim("ours", "n1", "n2", "1.1"))))
             if len(pauses) < 2:
                 await wire.send_all(frame(FrameKind.REFUSED, "not you — yet".encode()))
                 return

@@ -7,7 +7,8 @@ from collections.abc import Callable, Iterable
 
 from tfraft.core.entry import Entries, EntryKind
 from tfraft.core.requests import ClientQuery
-from tfraft.node.admission.rule import Admission, PlainAdmission
+from tfraft.node.admission.held_writes import HeldWrites
+from tfraft.node.admission.rule import Admission
 from tfraft.node.applying import DurationLog, ReadHolder
 from tfraft.node.parts import NodeParts
 from tfraft.node.reporting.status import NodeStatus, Sample
@@ -21,7 +22,7 @@ class Service:
         self.node = node
         self.after_applying: Callable[[], None] | None = None
         """Called in each turn, after `after_effects`."""
-        self.admission: Admission = PlainAdmission(node)
+        self.admission = Admission(node, HeldWrites(node.raft.state, node.loop.time))
         self.slow_log = DurationLog()
         self.slow_reads = ReadHolder()
         self.own_queries: tuple[bytes, ...] = ()

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.memory import MemoryNetwork
+from tfraft.adapters.network.wire.identity import UNNAMED, Claim
 from tfraft.core.configuration import ServerId
 from tfraft.errors import SettingError
 from tfraft.ports import PeerFactory
@@ -21,16 +22,18 @@ class Transport(StrEnum):
     GRPC = "grpc"
 
 
-def client_of(transport: Transport, credentials: Credentials = NO_CREDENTIALS) -> PeerFactory:
+def client_of(
+    transport: Transport, credentials: Credentials = NO_CREDENTIALS, claim: Claim | None = None
+) -> PeerFactory:
     """The factory for a client's connections to servers, with these credentials."""
     # Imported only when used: gRPC takes long to load.
     if transport is Transport.TCP:
         from tfraft.adapters.network.tcp import server as tcp_server
 
-        return partial(tcp_server.connect, credentials=credentials)
+        return partial(tcp_server.connect, credentials=credentials, claim=claim)
     from tfraft.adapters.network.grpc import server as grpc_server
 
-    return partial(grpc_server.connect, credentials=credentials)
+    return partial(grpc_server.connect, credentials=credentials, claim=claim)
 
 
 def connector_of(
@@ -63,9 +66,9 @@ def peer_factory(protocol: str, network: MemoryNetwork | None = None) -> PeerFac
                 "then peers(server_id, address)"
             )
         case "tcp", None:
-            return client_of(Transport.TCP)
+            return client_of(Transport.TCP, claim=UNNAMED)
         case "rpc", None:
-            return client_of(Transport.GRPC)
+            return client_of(Transport.GRPC, claim=UNNAMED)
         case (("tcp" | "rpc"), _):
             raise SettingError(
                 f"the peers of {protocol} use addresses, and accept no network: "

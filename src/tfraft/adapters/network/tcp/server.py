@@ -32,6 +32,7 @@ from tfraft.adapters.network.tcp.announcements import Announcements
 from tfraft.adapters.network.tcp.embedded_grpc import EmbeddedGrpcServer
 from tfraft.adapters.network.tcp.peer import TcpPeerConnection
 from tfraft.adapters.network.tcp.sessions import ProtocolDetector, ServerContext
+from tfraft.adapters.network.wire.identity import Claim
 from tfraft.core.configuration import ServerId
 from tfraft.ports import Handler, PeerConnection
 from tfraft.support.system.closing import uninterruptible
@@ -56,9 +57,11 @@ _GRACE_S: Final = 0.5
 """Maximum time that a stopping server waits until answers are sent."""
 
 
-def connect(server_id: ServerId, address: str, credentials: Credentials = NO_CREDENTIALS) -> PeerConnection:
+def connect(
+    server_id: ServerId, address: str, credentials: Credentials = NO_CREDENTIALS, claim: Claim | None = None
+) -> PeerConnection:
     """Create a client's connection to the server at `address`."""
-    return TcpPeerConnection(server_id, address, credentials=credentials)
+    return TcpPeerConnection(server_id, address, lambda: claim, credentials)
 
 
 def connector(cluster_id: str, own_id: ServerId, credentials: Credentials = NO_CREDENTIALS) -> TcpConnector:

@@ -7,6 +7,8 @@ metadata. A client sends no claim, or a claim with an empty `caller`. A server t
 Two nodes refuse each other if one has a cluster version in its log that the other does not support (see
 `node/service/cluster_version.py`). Releases without cluster versions compare only the version of the protocol, so a
 caller with a cluster version in its log sends `WITH_CLUSTER_VERSION` as its protocol version, which they refuse.
+So does a node that states no cluster versions, as with a user's own state machine: 0.1.0 would skip the entries of
+writes that are `in_order`, and so have other data than the leader.
 
 A cluster that is restored or recovered gets a new id, whose second half is copied from the id of the original cluster.
 So the cluster id shows where the data came from.
@@ -24,6 +26,7 @@ from tfraft.support.record import prepare_decoding, record
 from tfraft.version import LAST_UNLOGGED_VERSION
 
 WITH_CLUSTER_VERSION: Final = f"{VERSION}.1"
+FIRST_RELEASE: Final = "it runs tf-raft 0.1.0: upgrade its cluster through 0.14.0, or with all servers stopped"
 
 _VERSION_KEY: Final = "tfraft-version"
 _CLUSTER_KEY: Final = "tfraft-cluster-bin"
@@ -53,6 +56,12 @@ def are_related(one: str, other: str) -> bool:
 def majority_cluster(cluster_ids: Sequence[str], address_count: int) -> str:
     """The cluster that has answered at more than half of a client's addresses; empty if there is none."""
     return next((found for found in cluster_ids if 2 * cluster_ids.count(found) > address_count), "")
+
+
+def explain_refusal(refusal: str) -> str:
+    """The reason for which a server refuses a call, with the way on if it is the reason that only 0.1.0 gives."""
+    is_first_release = refusal == f"this server uses protocol version {VERSION}, not {WITH_CLUSTER_VERSION}"
+    return FIRST_RELEASE if is_first_release else refusal
 
 
 def refusing_cluster(refusal: str) -> str:
@@ -131,6 +140,10 @@ class Claim:
         if server_id and self.called and self.called != server_id:
             return f"{server_id} listens here, not {self.called}"
         return ""
+
+
+UNNAMED: Final = Claim("", "", "", WITH_CLUSTER_VERSION)
+"""The claim of a caller that may be a node, but does not know its id. Servers treat it as a client."""
 
 
 @record
