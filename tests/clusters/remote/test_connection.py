@@ -7,10 +7,11 @@ from contextlib import AsyncExitStack, asynccontextmanager, suppress
 
 import pytest
 
+from tests.adapters.network.grpc_lab import serving
 from tests.support.cluster_lab import run
 from tests.support.hosted import Hosted
 from tests.support.people import cheap, password_of, users
-from tests.support.recorder import DEADLINE_S, eventually
+from tests.support.recorder import DEADLINE_S, Recorder, eventually
 from tests.support.relay import Relay
 from tests.support.systems import needs_linux, takes_long
 from tfraft import Consistency, aconnect
@@ -23,7 +24,7 @@ from tfraft.clusters.remote import connect
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration
 from tfraft.core.requests import AddServer, ClientQuery, RemoveServer, TransferLeadership
-from tfraft.errors import Unavailable
+from tfraft.errors import NotLetIn, Unavailable
 from tfraft.server.access import Guards
 
 FOREVER_S = 10 * DEADLINE_S
@@ -213,17 +214,29 @@ async def test_server_of_another_cluster_among_the_addresses_is_not_used():
             assert sorted(client.cluster.addresses) == sorted(ours.addresses)
 
 
-@pytest.mark.parametrize("is_forked", [False, True], ids=["gRPC", "forked"])
-async def test_client_finds_the_leader_from_servers_that_do_not_list_their_members(monkeypatch, is_forked):
-    """Servers up to version 0.1 refuse to identify themselves over TCP."""
+async def test_server_that_cannot_identify_itself_is_refused_with_the_way_to_upgrade(monkeypatch):
     monkeypatch.setattr(sessions, "is_identify", lambda body: False)
-    monkeypatch.setattr(connect, "is_grpc_lost", lambda: is_forked)
+    async with Hosted("n1") as hosted:
+        with pytest.raises(NotLetIn, match=r"it runs tf-raft 0\.1\.0: upgrade its cluster through 0\.14\.0"):
+            await aconnect(hosted.address("n1"), timeout_s=DEADLINE_S)
 
-    async with Hosted("n1", "n2", "n3") as hosted:
-        leader = await hosted.leader()
-        follower = next(name for name in hosted.nodes if name != leader)
-        async with await aconnect(hosted.address(follower)) as client:
-            assert await client.incr("n") == 1
+
+async def test_answer_without_news_is_a_failure_so_that_the_client_pauses(monkeypatch):
+    monkeypatch.setattr(sessions, "read_identify", lambda body: None)
+    async with Hosted("n1") as hosted:
+        await hosted.leader()
+        async with AsyncExitStack() as stack:
+            server = requester.TcpRequester("n1", hosted.address("n1"))
+            stack.push_async_callback(server.close)
+            with pytest.raises(Unavailable, match="announces no changes"):
+                await server.identify(DEADLINE_S, known=await server.identify(DEADLINE_S))
+
+
+async def test_forked_process_does_not_try_grpc_with_a_server_that_accepts_nothing_else(monkeypatch):
+    monkeypatch.setattr(connect, "is_grpc_lost", lambda: True)
+    async with serving(Recorder()) as server:
+        with pytest.raises(Unavailable, match="forked after loading it"):
+            await aconnect(server.address, timeout_s=DEADLINE_S)
 
 
 PROGRAM = """

@@ -54,16 +54,15 @@ FIRST_PAUSE_S: Final = 0.1
 LONGEST_PAUSE_S: Final = 10.0
 """The range of the pauses before an idle client connects again. A slow request ends a pause early."""
 POLL_INTERVAL_S: Final = 1.0
-"""How often to poll older servers, which announce nothing. Also how often to probe while both our cluster and a
-related cluster answer."""
+"""How often to probe while both our cluster and a related cluster answer."""
 LONG_POLL_S: Final = 600.0
 """A request for announcements is repeated after this time, so that routers do not drop the connection as idle."""
 
-type _Answers = dict[FollowedServer, Identification | None]
+type _Answers = dict[FollowedServer, Identification]
 
 
 class NeedsGrpc(Unavailable):
-    """The servers report their members only over gRPC. They accept only gRPC, or run tf-raft 0.1 or older."""
+    """The servers accept only gRPC."""
 
 
 class ClusterConnection:
@@ -123,8 +122,6 @@ class ClusterConnection:
                 self._record_identification(server, identification)
             if self._members:
                 return
-            if None in answered.values():
-                raise NeedsGrpc(f"the servers at {', '.join(self._seeds)} do not report their members")
             await self._raise_if_hopeless(seeds)
             if deadline.left_s <= FIRST_PAUSE_S:
                 raise await self._timeout_error(seeds)
@@ -173,10 +170,6 @@ class ClusterConnection:
             logger.warning("the servers at %s belong to several clusters: using %s", ", ".join(self._seeds), chosen)
             self._succession = Succession(chosen, replaced, others)
 
-    def use_seeds_as_members(self) -> None:
-        """Make `client` usable without a list of the members. It finds the leader from the answers of the servers."""
-        self.client.set_members({address: address for address in self._seeds})
-
     async def close(self) -> None:
         """Close the client and all connections."""
         self._is_closed = True
@@ -220,10 +213,9 @@ class ClusterConnection:
         """Receive the announcements of a server for as long as it is a member or a seed."""
         backoff = Backoff(FIRST_PAUSE_S, LONGEST_PAUSE_S)
         while server.address in self._seeds or server.address in self._members.values():
-            known = server.identification
             poll_deadline = Deadline(LONG_POLL_S)
             try:
-                identification = await server.identify(LONG_POLL_S, known)
+                identification = await server.identify(LONG_POLL_S, server.identification)
             except Unavailable:
                 server.identification = None
                 # Start with short pauses again if the connection had lasted longer than the longest pause.
@@ -231,10 +223,7 @@ class ClusterConnection:
                     backoff.reset()
                 await self._pause(backoff.next_s())
                 continue
-            if identification == known:
-                await self._pause(POLL_INTERVAL_S)
-            else:
-                self._record_identification(server, identification)
+            self._record_identification(server, identification)
         del self._follow_tasks[server.address]
 
     async def _pause(self, seconds: float) -> None:
@@ -248,11 +237,11 @@ class ClusterConnection:
         self._wake.set()
         return server.address != self._members.get(self._leader)
 
-    def _record_identification(self, server: FollowedServer, identification: Identification | None) -> None:
+    def _record_identification(self, server: FollowedServer, identification: Identification) -> None:
         """Record the identification of a server, and take the members and the leader from it."""
         server.identification = identification
         server.is_silent = False
-        if identification is None or not identification.members:
+        if not identification.members:
             return
         if identification.cluster_id != self.client.cluster_id:
             server.disconnect()
@@ -324,7 +313,7 @@ class ClusterConnection:
         answered = await _identify_all([server for server in servers if server.is_connected], PROBE_TIMEOUT_S)
         ours = {}
         for server, identification in answered.items():
-            if identification and identification.cluster_id == cluster_id:
+            if identification.cluster_id == cluster_id:
                 ours[server.address] = cluster_id
         if ours:
             return {server.address: server.relative for server in servers} | ours
@@ -424,18 +413,18 @@ async def _is_assembled(server: FollowedServer) -> bool:
         latest = await server.identify(ANSWER_TIMEOUT_S)  # It may have joined meanwhile.
     except Unavailable:
         return False
-    if latest is None or latest.members or latest.leader_hint:
+    if latest.members or latest.leader_hint:
         return False
     return not latest.cluster_id or answer.status is AnswerStatus.OK or bool(answer.leader_hint)
 
 
-def _claims_to_lead(identification: Identification | None) -> bool:
-    return identification is not None and identification.leader_hint == identification.server_id
+def _claims_to_lead(identification: Identification) -> bool:
+    return identification.leader_hint == identification.server_id
 
 
 def _members_in(answers: _Answers) -> list[Identification]:
     """The identifications of those servers that belong to a cluster."""
-    return [found for found in answers.values() if found and found.members]
+    return [found for found in answers.values() if found.members]
 
 
 async def _identify_all(servers: Sequence[FollowedServer], timeout_s: float) -> _Answers:

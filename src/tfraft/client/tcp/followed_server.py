@@ -41,7 +41,7 @@ class FollowedServer(TcpRequester):
     ) -> None:
         super().__init__("", address, claim, credentials)
         self.identification: Identification | None = None
-        """The server's latest description of itself. None while it is unreachable, or if it is too old to send one."""
+        """The server's latest description of itself. None while it is unreachable."""
         self.is_silent = False
         """Whether the latest check got no answer."""
         self.is_transferring = False
@@ -150,4 +150,4 @@ class FollowedServer(TcpRequester):
             self.is_silent = True
             return False
         self.is_silent = False
-        return identification is None or bool(identification.leader_hint)
+        return bool(identification.leader_hint)

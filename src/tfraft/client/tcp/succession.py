@@ -105,7 +105,7 @@ async def probe(address: str, cluster_id: str, credentials: Credentials) -> str:
         return "" if isinstance(server.failure, ConnectionRefusedError) else UNREACHABLE
     finally:
         await server.close()
-    return cluster_id if identification is None else identification.cluster_id
+    return identification.cluster_id
 
 
 async def identify_member(address: str, cluster_id: str, credentials: Credentials) -> Identification | None:
@@ -117,4 +117,4 @@ async def identify_member(address: str, cluster_id: str, credentials: Credential
         return None
     finally:
         await server.close()
-    return identification if identification is not None and identification.members else None
+    return identification if identification.members else None

@@ -119,7 +119,7 @@ def answer_with(identification: Identification) -> Answer:
 
 
 def identification_in(answer: Answer) -> Identification | None:
-    """The identification in `answer`; None if there is none: servers up to version 0.1 refuse this kind of request."""
+    """The identification in `answer`; None if there is none."""
     if answer.status is not AnswerStatus.OK:
         return None
     try:
