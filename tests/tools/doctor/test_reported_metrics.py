@@ -54,7 +54,6 @@ def classes(**schemas):
         (classes(Bank=2), []),
         (classes(), ["warning: b lacks the class of the replicated object Bank."]),
         (classes(Bank=1), ["warning: b lacks schema 2 of the replicated object Bank."]),
-        pytest.param([], [], id="older release"),
     ],
 )
 def test_server_that_lacks_an_object_of_another_is_reported(b, texts):

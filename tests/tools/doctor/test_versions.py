@@ -7,7 +7,7 @@ import pytest
 from tests.support.node_lab import Lab
 from tfraft.server.health.cluster_status import ClusterStatus
 from tfraft.tools.doctor.facts import Facts
-from tfraft.tools.doctor.versions import held_back, old_cluster_version, too_old
+from tfraft.tools.doctor.versions import held_back, old_cluster_version, too_old, unsupported_release
 
 
 def node(server, cluster_version, accepted_version=3, **fields):
@@ -30,7 +30,7 @@ def test_released_server_is_too_old_once_the_version_has_moved():
 
 
 def test_released_server_is_not_too_old_before():
-    assert found(too_old, node("n1", 2), released("n2")) == []
+    assert found(too_old, node("n1", 0), released("n2")) == []
 
 
 @pytest.mark.parametrize(("version", "count"), [(0, 1), (6, 1), (7, 0)])
@@ -44,6 +44,11 @@ def test_cluster_that_is_being_founded_has_no_old_version():
 
 def test_cluster_of_old_servers_alone_still_takes_writes():
     assert found(old_cluster_version, node("n1", 3, commit_index=5)) == []
+
+
+@pytest.mark.parametrize(("release", "count"), [("0.1.0", 1), ("0.4.0", 1), ("0.5.0", 0), ("0.14.0", 0), ("", 0)])
+def test_server_that_reports_too_little_for_the_doctor_is_named(release, count):
+    assert len(found(unsupported_release, replace(node("n1", 3), version=release))) == count
 
 
 def test_server_that_holds_the_cluster_back_is_named():

@@ -91,15 +91,13 @@ def comparison_overdue(facts: Facts) -> Iterator[Diagnosis]:
 
 def objects_missing(facts: Facts) -> Iterator[Diagnosis]:
     """A server lacks the class of a replicated object that another one has, or that clients have recently called."""
-    schemas: dict[str, dict[str, float]] = {}
+    schemas: dict[str, dict[str, float]] = {server: {} for server in facts.cluster.statuses}
     called_without_class: list[str] = []
     for server, status in facts.cluster.statuses.items():
         is_recent = all(age_s <= RECENT_S for age_s in values_of(status, "object_unknown_call_age_seconds"))
         for metric, labels, value in status.metrics:
-            if metric == "object_classes":  # Older releases do not report their classes.
-                schemas.setdefault(server, {})
-            elif metric == "object_schema":
-                schemas.setdefault(server, {})[labels["object"]] = value
+            if metric == "object_schema":
+                schemas[server][labels["object"]] = value
             elif metric == "object_calls_total" and not labels["object"] and value and is_recent:
                 called_without_class.append(server)
     remedy = "Start all servers with the same --objects, from the same version of the application."

@@ -23,7 +23,7 @@ from tfraft.tools.doctor.objects import deploy_blocked
 from tfraft.tools.doctor.overload import overloaded, slow_commands
 from tfraft.tools.doctor.quorum import down, nobody_answers, too_few_voters
 from tfraft.tools.doctor.setup import closed_redis_port, expiring_certificates, small_container, wrong_setup
-from tfraft.tools.doctor.versions import held_back, old_cluster_version, too_old, versions
+from tfraft.tools.doctor.versions import held_back, old_cluster_version, too_old, unsupported_release, versions
 
 Rule = Callable[[Facts], Iterable[Diagnosis]]
 
@@ -37,6 +37,7 @@ RULES: Final[tuple[Rule, ...]] = (
     two_clusters,
     too_old,
     old_cluster_version,
+    unsupported_release,
     damaged_data,
     down,
     hanging_disk,

@@ -5,13 +5,16 @@ supports the cluster versions up to some number.
 """
 
 from collections.abc import Iterator
+from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.server.health.cluster_status import cluster_version_of, describe_version, writes_pause
 from tfraft.tools.doctor.diagnosis import Diagnosis, Severity
 from tfraft.tools.doctor.facts import Facts
 from tfraft.tools.doctor.formatting import join_names, with_verb
-from tfraft.version import LAST_UNLOGGED_VERSION, OLDEST_LIVE_VERSION
+from tfraft.version import OLDEST_LIVE_VERSION
+
+_UNSUPPORTED_RELEASES: Final = ("0.1.", "0.2.", "0.3.", "0.4.")
 
 
 def too_old(facts: Facts) -> Iterator[Diagnosis]:
@@ -19,8 +22,7 @@ def too_old(facts: Facts) -> Iterator[Diagnosis]:
     statuses = facts.cluster.statuses
     version = cluster_version_of(statuses.values())
     for server, status in statuses.items():
-        newest_supported = status.newest_version or LAST_UNLOGGED_VERSION
-        if newest_supported >= version:
+        if status.newest_version >= version:
             continue
         yield Diagnosis(
             "too-old",
@@ -29,6 +31,21 @@ def too_old(facts: Facts) -> Iterator[Diagnosis]:
             f"It runs tf-raft {describe_version(status)}, and the cluster has version {version}. The others refuse it.",
             f"Upgrade {server}. A cluster version cannot be lowered.",
             (server,),
+        )
+
+
+def unsupported_release(facts: Facts) -> Iterator[Diagnosis]:
+    """Servers of a release before 0.5.0 report too little for the other rules, which must not call them healthy."""
+    statuses = facts.cluster.statuses
+    old = [server for server, status in statuses.items() if status.version.startswith(_UNSUPPORTED_RELEASES)]
+    if old:
+        yield Diagnosis(
+            "unsupported-release",
+            Severity.WARNING,
+            f"This doctor cannot examine {join_names(old)}: findings may be missing or wrong.",
+            f"It needs tf-raft 0.5.0 or later on the servers, but {describe_versions(facts)}.",
+            "Upgrade the cluster through 0.14.0, or with all servers stopped. Until then, use the doctor of 0.14.0.",
+            tuple(old),
         )
 
 
@@ -88,9 +105,7 @@ def describe_versions(facts: Facts) -> str:
         by_version.setdefault(describe_version(status), []).append(server)
     if not any(by_version):
         return ""
-    parts = [
-        f"{with_verb(servers, 'has', 'have')} {version or 'an older one'}" for version, servers in by_version.items()
-    ]
+    parts = [f"{with_verb(servers, 'has', 'have')} {version}" for version, servers in by_version.items()]
     version = cluster_version_of(statuses.values())
     if version:
         parts.append(f"the cluster has version {version}")
