@@ -63,7 +63,7 @@ def advice_for(declared: ObjectType, check: ClassCheck, allowed: list[str]) -> I
     if not check.knows_running_class:
         yield (
             "No server could read the values with the running class, so its defaults were not compared. "
-            "That needs tf-raft 0.5 on the servers. Until then, a migration may also cause false alarms."
+            "A migration may also cause false alarms."
         )
 
 

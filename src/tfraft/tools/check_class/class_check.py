@@ -138,7 +138,7 @@ def _check(
     try:
         before = _parts(declared, database, names, running)
     except CommandError as error:
-        if not str(error).startswith(("NOMETHOD", "TRYAGAIN", "RAISED")):  # The last two come from older servers.
+        if not str(error).startswith("NOMETHOD"):
             raise
         check = replace(check, knows_running_class=False)
         # The new class stands in for the running one, in the fields in which it would drop nothing.
