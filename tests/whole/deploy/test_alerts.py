@@ -15,20 +15,16 @@ pytestmark = [
 
 
 def server(node, leads, up=True, job="tf-raft", cluster="a" * 32):
-    """The metrics of a server.
-
-    `leads` is whether its cluster has a leader, or None for a server of an older version."""
+    """The metrics of a server. `leads` is whether its cluster has a leader."""
     labels = f'job="{job}",instance="{node}:7070"'
     own = f'{labels},node="{node}"'
-    series = {f"up{{{labels}}}": "1x100" if up else "1x20 0x80"}
-    if leads is not None:
-        ending = "x100" if up else "x20 stale"
-        series |= {
-            f"tfraft_up{{{own}}}": f"1{ending}",
-            f"tfraft_has_leader{{{own}}}": f"{int(leads)}{ending}",
-            f'tfraft_cluster_info{{{own},cluster_id="{cluster}"}}': f"1{ending}",
-        }
-    return series
+    ending = "x100" if up else "x20 stale"
+    return {
+        f"up{{{labels}}}": "1x100" if up else "1x20 0x80",
+        f"tfraft_up{{{own}}}": f"1{ending}",
+        f"tfraft_has_leader{{{own}}}": f"{int(leads)}{ending}",
+        f'tfraft_cluster_info{{{own},cluster_id="{cluster}"}}': f"1{ending}",
+    }
 
 
 def cluster(leads, up=True, job="tf-raft", letter="a"):
@@ -49,11 +45,6 @@ OF_ONE_PROCESS = {
     'tfraft_cluster_info{job="demo",instance="h:7070",node="n1",cluster_id="c"}': "1x100",
     'tfraft_cluster_info{job="demo",instance="h:7070",node="n2",cluster_id="c"}': "1x100",
 }
-BY_LEADERS_ALONE = {
-    f'tfraft_is_leader{{job="{job}",instance="{n}",node="{n}"}}': f"{int(job == 'one' and n == 1)}x100"
-    for job in ("one", "two")
-    for n in (1, 2, 3)
-}
 OF_A_NODE = 'job="tf-raft",instance="h:7070",node="n1"'
 SLOW_SYNCS = {
     f'tfraft_wal_fsync_duration_seconds_bucket{{{OF_A_NODE},le="{bound}"}}': f"0+{count}x100"
@@ -73,7 +64,6 @@ SLOW_SYNCS = {
         (cluster(True) | server("a3", True, up=False), {"TfRaftDown": 1}),
         (cluster(True) | server("a3", True, up=False) | DISCARDED_CLUSTER, {"TfRaftDown": 1}),
         (OF_ONE_PROCESS, {"TfRaftDown": 1}),
-        (BY_LEADERS_ALONE, {"TfRaftNoLeader": 1}),
         (
             {
                 f"tfraft_leader_changes_total{{{OF_A_NODE}}}": "1+1x100",
@@ -131,7 +121,6 @@ SLOW_SYNCS = {
         "one of three servers is down",
         "a server that was a cluster of its own before is down",
         "one of the nodes of a process is down",
-        "clusters of an older version",
         "repeated transfers",
         "repeated failovers",
         "findings of the doctor",
