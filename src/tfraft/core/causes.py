@@ -1,7 +1,7 @@
 """Finds the cause of a refusal that arrives without a code. No other code looks at the text of a reason.
 
-Answers of older servers have no code. Neither has the refusal of a whole connection, or of a call of gRPC. A user's
-own network may also lose the code, if it was written before release 0.5.0 and copies answers field by field.
+The refusal of a whole connection, or of a call of gRPC, has no code. A user's own network may also lose the code, if
+it copies answers field by field.
 """
 
 from typing import Final
@@ -12,12 +12,10 @@ from tfraft.errors import OTHER_CLUSTER, OVERTAKEN, REQUIRES_ROLE, SESSION_FULL,
 _CAUSE_OF_TEXT: Final = {
     AnswerStatus.NOT_LEADER: {
         "earlier replies have not been read yet": Cause.POSTPONED,
-        "too many large requests are in progress": Cause.DISCARDED,
     },
     AnswerStatus.OVERLOADED: {
         TOO_LATE_TO_BEGIN: Cause.TOO_LATE,
         "command not allowed when used memory": Cause.NO_MEMORY,
-        "the disk of ": Cause.NO_DISK_SPACE,
     },
     AnswerStatus.REFUSED: {
         "the state machine raised ": Cause.OTHER,  # Any text may follow.
@@ -25,7 +23,6 @@ _CAUSE_OF_TEXT: Final = {
         SESSION_FULL: Cause.SESSION_FULL,
         REQUIRES_ROLE: Cause.ROLE_MISSING,
         OTHER_CLUSTER: Cause.OTHER_CLUSTER,
-        "its id cannot be reused": Cause.ID_REMOVED,
         " being transferred to ": Cause.IN_PROGRESS,
         " is in progress": Cause.IN_PROGRESS,
     },

@@ -5,7 +5,7 @@ import pytest
 from tests.support.node_lab import Lab
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.wire.protobuf_requests import read_answer, write_answer
-from tfraft.core.causes import read_refusal
+from tfraft.core.causes import cause_of, read_refusal
 from tfraft.core.requests import AddServer, Answer, AnswerStatus, TransferLeadership
 from tfraft.errors import Cause
 from tfraft.node.postponing import POSTPONED
@@ -17,11 +17,8 @@ RELEASED_ANSWERS = {
     Cause.SESSION_FULL: (pb.REFUSED, "2 responses of 1301624 bytes are stored for the session, because the client"),
     Cause.POSTPONED: (pb.NOT_LEADER, POSTPONED.reason),
     Cause.NO_MEMORY: (pb.OVERLOADED, "command not allowed when used memory > 'maxmemory'."),
-    Cause.NO_DISK_SPACE: (pb.OVERLOADED, "the disk of n1 has no room for more data and the next snapshot"),
     Cause.ROLE_MISSING: (pb.REFUSED, "this requires the role write"),
     Cause.OTHER_CLUSTER: (pb.REFUSED, "this is a server of cluster 12, not of 34"),
-    Cause.ID_REMOVED: (pb.REFUSED, "n2 was removed from this cluster, and its id cannot be reused: choose another one"),
-    Cause.DISCARDED: (pb.NOT_LEADER, "too many large requests are in progress"),
     Cause.IN_PROGRESS: (pb.REFUSED, "a change of the membership is in progress"),
 }
 
@@ -37,9 +34,9 @@ def test_a_stated_cause_does_not_depend_on_the_text(cause):
 
 
 @pytest.mark.parametrize("cause", RELEASED_ANSWERS)
-def test_the_answer_of_an_older_server_gets_its_cause_from_the_text(cause):
+def test_an_answer_without_a_code_gets_its_cause_from_the_text(cause):
     status, reason = RELEASED_ANSWERS[cause]
-    assert read_answer(pb.Answer(status=status, reason=reason)).cause is cause
+    assert cause_of(read_answer(pb.Answer(status=status, reason=reason))) is cause
 
 
 def test_an_unknown_cause_of_a_newer_server_is_another_cause():
