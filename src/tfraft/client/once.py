@@ -191,21 +191,12 @@ class Once:
             return
         results = zip(self._commands, _without_marker(values), strict=False)
         if all(has_changed_nothing(command, value) for command, value in results):
-            command = [b"DEL", self._marker_key]
+            change = [b"DELEX", self._marker_key, b"IFEQ", marker]
         elif len(reply) > MAX_KEPT_BYTES:
-            command = [b"SET", self._marker_key, marker + _WAS_EXECUTED, b"XX", b"KEEPTTL"]
+            change = [b"SET", self._marker_key, marker + _WAS_EXECUTED, b"IFEQ", marker, b"KEEPTTL"]
         else:
-            command = [b"SET", self._marker_key, self._digest + _HAS_RESPONSE + reply, b"XX", b"KEEPTTL"]
-        # Changes of other keys can also change the marker's version, so this may take several attempts. SET with IFEQ
-        # would avoid that, but needs cluster version 2.
-        while True:
-            versions, found = await self._read_marker(deadline)
-            if found != marker:
-                return
-            change = encode(transaction([(self._marker_key, versions[0])], [encode(command)]))
-            change_reply = await self._cluster.apply(change, _left_s(deadline), self._check_cluster)
-            if values_in(change_reply) is not None:
-                return
+            change = [b"SET", self._marker_key, self._digest + _HAS_RESPONSE + reply, b"IFEQ", marker, b"KEEPTTL"]
+        await self._cluster.apply(encode(change), _left_s(deadline), self._check_cluster)
 
     async def _earlier_result(self, marker: bytes, deadline: Deadline) -> list[Any] | None:
         """The response of the first execution; None if the marker has changed since it was read."""
