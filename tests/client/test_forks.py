@@ -235,6 +235,19 @@ print(child(lambda: asyncio.run(tfraft.TcpServer().start(None))))
     assert first.startswith("SettingError: gRPC does not work in a process forked from one that has used it")
 
 
+def test_server_that_accepts_only_grpc_is_refused_in_a_child_with_the_cause():
+    program = """
+async def main():
+    server = tfraft.GrpcServer()
+    peers = tfraft.peer_factory("RPC")
+    node = await tfraft.RaftNode.create("n1", server, tfraft.MemoryStateManager(), peers, leader=True)
+    print(await asyncio.to_thread(child, lambda: connect(server.address)))
+    await node.stop()
+asyncio.run(main())
+"""
+    assert "may accept only gRPC, which does not work in a process that was forked" in printed_by(program)
+
+
 @pytest.mark.ci
 def test_own_grpc_client_of_the_program_works_in_a_child_beside_ours():
     program = """
