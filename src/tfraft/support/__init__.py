@@ -1,9 +1,10 @@
 """Helpers that have nothing to do with Raft. Any package may use them.
 
-system/    what differs between Linux, macOS and Windows
-terminal/  colours, escaping, progress and the standard streams
-html/      the parts of a report in HTML
-record     the decorator for values
-backoff    pauses that grow between attempts
-user_text  decodes the text of users, and quotes it without secrets
+system/     what differs between Linux, macOS and Windows
+terminal/   colours, escaping, progress and the standard streams
+html/       the parts of a report in HTML
+record      the decorator for values
+backoff     pauses that grow between attempts
+signatures  reads the parameters of a user's function
+user_text   decodes the text of users, and quotes it without secrets
 """
