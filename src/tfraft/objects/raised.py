@@ -1,16 +1,19 @@
 """Carries an exception from a method on the leader to its caller, as JSON.
 
-The caller imports no module for this. It looks for the exception's class among the classes that are already loaded,
-which include all that its `except` clauses name. Otherwise it takes the nearest loaded base class. Arguments and
-attributes arrive as plain JSON values, so a tuple becomes a list. Only nested exceptions and arguments of type bytes
-are restored: many classes need them.
+The caller loads no module for this that its program does not import. It looks for the exception's class among the
+classes of those modules, which include all that its `except` clauses name. Otherwise it takes the nearest base class
+among them. Arguments and attributes arrive as plain JSON values, so a tuple becomes a list. Only nested exceptions and
+arguments of type bytes are restored: many classes need them.
 
 pydantic's `ValidationError` has no arguments or attributes. It is rebuilt from its errors (see `values/models.py`).
 """
 
+import sys
 from base64 import b64decode
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from importlib import import_module
+from itertools import accumulate
 from traceback import walk_tb
 from typing import Any, Final
 
@@ -128,6 +131,8 @@ def _recreate(raised: Raised, home: str) -> Exception:
     raised.attributes = _map_items(with_inner, raised.attributes)
     summary = f"{raised.classes[0].rpartition(':')[2]}: {raised.text}"
     error: Exception = MethodFailed(summary)
+    for name in raised.classes:
+        _finish_lazy_import(name.partition(":")[0])
     classes = sorted(
         _loaded_classes(Exception, raised, home), key=lambda cls: raised.classes.index(_name_of(cls, home))
     )
@@ -148,6 +153,21 @@ def _name_of(cls: type, home: str) -> str:
     another `__main__`."""
     module = "" if cls.__module__ == home else cls.__module__
     return f"{module}:{cls.__qualname__}"
+
+
+def _finish_lazy_import(module: str) -> None:
+    """Load `module` and its packages, as far as this program has imported them lazily.
+
+    Python would do that only when it evaluates the `except` clause, which is after we have chosen the class."""
+    for name in accumulate(module.split("."), lambda package, part: f"{package}.{part}"):
+        if name and name not in sys.modules and _is_imported_lazily(name):
+            with suppress(ImportError):
+                import_module(name)
+
+
+def _is_imported_lazily(module: str) -> bool:
+    pending: list[str] = list(getattr(sys, "lazy_modules", ()))  # Python 3.14 has no lazy imports.
+    return any(name == module or name.startswith(f"{module}.") for name in pending)
 
 
 def _loaded_classes(base: type[Exception], raised: Raised, home: str) -> Iterator[type[Exception]]:
