@@ -109,7 +109,8 @@ def without_secrets(text: str, given: str | None = None) -> str:
     secret = given[scheme.end() :] if scheme else given
     # A message may have it as it is, from `!r`, or as a path, which has no repeated or final slashes.
     for form in (secret, repr(secret)[1:-1], re.sub("/+", "/", secret).removesuffix("/")):
-        text = text.replace(form, "…")
+        for spelling in (form, form.lower(), form.upper()):  # The case changes where a keyword was expected.
+            text = text.replace(spelling, "…")
     return text
 
 

@@ -249,3 +249,9 @@ def test_contents_of_a_file_of_users_do_not_become_the_name_of_a_file(monkeypatc
     monkeypatch.setenv("TFRAFT_USERS", USERS)
     assert main(["user", "remove", "ada"]) == 2
     assert ("looks like its contents" in capsys.readouterr().err, list(tmp_path.glob("*format*"))) == (True, [])
+
+
+@pytest.mark.parametrize("words", [["learn"], ["museum"], ["user", "add", "ada", "--role"]])
+def test_address_in_place_of_a_keyword_is_hidden_in_any_case(words, capsys):
+    assert main([*words, "redis://ada:S3cr@host"]) == 2
+    assert "s3cr" not in capsys.readouterr().err.lower()
