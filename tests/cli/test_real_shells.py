@@ -1,6 +1,7 @@
 """TAB completion in bash, zsh and fish, installed as a user does it."""
 
 import os
+import re
 import subprocess
 import sysconfig
 
@@ -50,11 +51,21 @@ def installed(request, tmp_path_factory):
     ],
 )
 def test_tab_completes_the_line_in_a_new_terminal(typed, completed, installed):
+    assert completed_words(typed, *installed) == completed.split()
+
+
+def test_tab_completes_a_file_after_an_equals_sign(installed):
     shell, environ = installed
+    if os.path.basename(shell) == "zsh":
+        pytest.skip("click's script for zsh lacks that")
+    assert completed_words("serve --config=mon", shell, environ) == ["serve", "--config=monday.backup"]
+
+
+def completed_words(typed, shell, environ):
     with pexpect.spawn(shell, ["-i"], env=environ, cwd=environ["HOME"], encoding="utf-8", timeout=60) as terminal:
         terminal.expect_exact("ready> ")
         # Ctrl-A moves to the start of the line, so that the shell prints the completed words instead of running them.
         terminal.send(f"tf-raft {typed}\t\x01printf '<%s>' \r")
         terminal.expect(r"<tf-raft>((?:<[^>]*>)*)[^<]")
         printed = terminal.match[1].replace(environ["HOME"], "~")
-    assert printed == "".join(f"<{word}>" for word in completed.split())
+    return re.findall(r"<([^>]*)>", printed)

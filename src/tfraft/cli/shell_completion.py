@@ -22,10 +22,13 @@ _OLDEST_BASH: Final = (4, 4)
 
 _BASH_SCRIPT: Final = ".bash_completions/tf-raft.sh"
 
-_FISH_FILES: Final = """
+_FILE_COMPLETION: Final = {
+    "bash": "compopt -o default tf-raft\n",
+    "fish": """
 complete --command tf-raft --force-files --condition "string match -qr '^~|=' -- (commandline -ct)"
-"""
-"""Lets fish itself complete words such as ~/demo and --data=demo, for which click's script finds no files."""
+""",
+}
+"""Lets the shell itself complete words such as ~/demo and --data=demo, for which click's script finds no files."""
 
 
 def answer(command: click.Command, request: str) -> int:
@@ -101,7 +104,7 @@ def _script(command: click.Command, shell: Shell) -> str:
     completion_class = get_completion_class(shell.name)
     assert completion_class is not None
     script = completion_class(command, {}, "tf-raft", REQUEST).source()
-    return script + _FISH_FILES if shell.name == "fish" else script
+    return script + _FILE_COMPLETION.get(shell.name, "")
 
 
 def _install(shell: Shell, script: str) -> Path:
