@@ -36,3 +36,9 @@ def test_note_ends_when_a_command_has_not_been_slow_for_a_while():
     slow_log.add(codec.encode([b"SORT", b"key"]), 2.0)
     slow_log.commands[0] = replace(slow_log.commands[0], time_s=slow_log.commands[0].time_s - RECENT_S - 1)
     assert found(running.status()) == []
+
+
+def test_slow_command_is_reported_if_the_server_does_not_state_its_age():
+    status = node("a", SORT=2.0)
+    metrics = tuple(sample for sample in status.metrics if sample[0] != "slow_command_age_seconds")
+    assert len(found(replace(status, metrics=metrics))) == 1

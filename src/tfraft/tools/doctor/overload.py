@@ -48,7 +48,7 @@ def slow_commands(facts: Facts) -> Iterator[Diagnosis]:
         (duration_s, labels["command"], server)
         for server, status in facts.cluster.statuses.items()
         for metric, labels, duration_s in status.metrics
-        if metric == "slow_command_seconds" and duration_s >= NOTICEABLE_S and _is_recent(status, labels["command"])
+        if metric == "slow_command_seconds" and duration_s >= NOTICEABLE_S and not _is_old(status, labels["command"])
     ]
     longest: dict[str, str] = {}
     for duration_s, name, server in sorted(found, reverse=True):
@@ -66,9 +66,9 @@ def slow_commands(facts: Facts) -> Iterator[Diagnosis]:
         )
 
 
-def _is_recent(status: NodeStatus, command: str) -> bool:
-    """Whether this command has been slow recently."""
-    return any(
-        metric == "slow_command_age_seconds" and labels["command"] == command and age_s <= RECENT_S
-        for metric, labels, age_s in status.metrics
-    )
+def _is_old(status: NodeStatus, command: str) -> bool:
+    """Whether this command has not been slow recently. Release 0.5.0 does not report that."""
+    for metric, labels, age_s in status.metrics:
+        if metric == "slow_command_age_seconds" and labels["command"] == command:
+            return age_s > RECENT_S
+    return False
