@@ -89,6 +89,7 @@ def test_path_below_a_file_is_refused_as_data_directory(path: Path) -> None:
 
 UNWRITABLE = """
 import os, sys
+import glob  # pathlib loads it lazily, and the other account may be unable to read this Python.
 from tfraft.clusters.local.data_directory import DataDirectory
 from tfraft.errors import DataError
 os.chdir(sys.argv[1])
