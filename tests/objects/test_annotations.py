@@ -17,17 +17,18 @@ if TYPE_CHECKING:
     from pydantic import ValidationInfo
 
 
-class Derived(pydantic.BaseModel):
-    count: int = pydantic.Field(lt=2)
-    _double: int = 0
-
-    @pydantic.model_validator(mode="after")
-    def derive(self, info: ValidationInfo) -> Self:
-        self._double = 2 * self.count
-        return self
-
-
 def test_validator_runs_for_a_stored_model_that_breaks_a_newer_constraint():
+    pytest.importorskip("pydantic", "2.14")  # Version 2.12 itself raises NameError for this validator.
+
+    class Derived(pydantic.BaseModel):
+        count: int = pydantic.Field(lt=2)
+        _double: int = 0
+
+        @pydantic.model_validator(mode="after")
+        def derive(self, info: ValidationInfo) -> Self:
+            self._double = 2 * self.count
+            return self
+
     assert ValueCodec("x", Derived).decode(b'{"count":2}')._double == 4
 
 
