@@ -10,7 +10,7 @@ from tfraft.resp.gateway.write_session import PendingRequest, WriteSession
 
 
 def write(number):
-    return PendingRequest(number, ClientRequest(b"write"), Mock(), 0.0, Mock())
+    return PendingRequest(number, ClientRequest(b"write"), Mock(), 0.0, 0.0, Mock())
 
 
 class ThreeWrites:

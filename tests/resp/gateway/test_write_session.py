@@ -37,7 +37,7 @@ class OpenedSession:
 
 def write(command):
     """A write that does not come from a session."""
-    return PendingRequest(0, ClientRequest(command), lambda answer: None, 0.0, lambda pending, answer: None)
+    return PendingRequest(0, ClientRequest(command), lambda answer: None, 0.0, 0.0, lambda pending, answer: None)
 
 
 # --- The numbers ---

@@ -4,6 +4,7 @@
 * While there is one, every request at a healthy server gets its real answer within `PROMPT_S`. That includes requests
   from before the election, and clients that wait for something that has happened.
 * An unhealthy server ends such a wait within `END_WAIT_WITHIN_S`, with or without an error, unless it is paused.
+* It also ends any other request within that time, since redis-py would then send it again.
 """
 
 from dataclasses import dataclass
@@ -153,3 +154,7 @@ class ServiceChecker:
                 if now > deadline:
                     facts = f"{self._describe(awaited)} waits for what has happened at {awaited.begins_at:.3f} s"
                     raise Violation("a server that does not keep up lets go", facts)
+            elif not awaited.wait_s and host is not None and not host.paused and not self._is_healthy(awaited):
+                if now > max(awaited.sent_at, host.awake_since) + END_WAIT_WITHIN_S:
+                    facts = f"{self._describe(awaited)} has no reply after {END_WAIT_WITHIN_S:g} s"
+                    raise Violation("a server answers before redis-py gives up", facts)

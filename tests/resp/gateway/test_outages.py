@@ -1,0 +1,72 @@
+"""With default settings, each write is answered before redis-py gives up, and silently sends it again."""
+
+import asyncio
+from itertools import permutations
+
+import pytest
+from redis import Redis
+
+from tests.resp.gateway_lab import three_gateways
+from tests.support.recorder import run_virtually
+from tfraft.core.config import RaftConfig
+from tfraft.core.requests import AnswerStatus
+from tfraft.resp.gateway.gateway import ANSWER_WAIT_S, leader_wait_s
+
+pytestmark = pytest.mark.ci
+
+SERVER = RaftConfig()
+MARGIN_S = 0.5
+"""For the network, and for a loaded machine."""
+CUTS = {
+    "isolated": lambda me, leader, source, target: me in (source, target),
+    "cannot send": lambda me, leader, source, target: source == me,
+    "cannot receive": lambda me, leader, source, target: target == me,
+    "cannot send to the leader": lambda me, leader, source, target: (source, target) == (me, leader),
+    "leader is isolated": lambda me, leader, source, target: leader in (source, target),
+    "no link works": lambda me, leader, source, target: True,
+}
+
+
+async def keep_writing(gateway, pause_s, seconds):
+    """The duration and the status of each write of one client."""
+    loop = asyncio.get_running_loop()
+    end = loop.time() + seconds
+    results = []
+    while loop.time() < end:
+        await asyncio.sleep(pause_s)
+        sent_at = loop.time()
+        answer = loop.create_future()
+        gateway.write([b"write"], answer.set_result)
+        status = (await answer).status
+        results.append((loop.time() - sent_at, status))
+    return results
+
+
+def writes_during(cut, role, *, are_others_writing):
+    """The results of three clients at a server with this role, from shortly before the cut."""
+
+    async def scenario():
+        async with three_gateways(leader_wait_s(SERVER.election_timeout_s), ANSWER_WAIT_S, SERVER) as nodes:
+            leader = await nodes.leader()
+            me = leader if role == "leader" else min(nodes.nodes.keys() - {leader})
+            links = [link for link in permutations(nodes.nodes, 2) if CUTS[cut](me, leader, *link)]
+            asyncio.get_running_loop().call_later(0.5, nodes.cuts.update, links)
+            clients = [keep_writing(nodes.gateways[me], pause_s, 9) for pause_s in (0.1, 0.9, 2.3)]
+            if are_others_writing:
+                clients.append(keep_writing(nodes.gateways[max(nodes.nodes.keys() - {me})], 0.3, 9))
+            return [result for results in (await asyncio.gather(*clients))[:3] for result in results]
+
+    return run_virtually(scenario(), limit_s=100)
+
+
+@pytest.mark.parametrize("are_others_writing", [False, pytest.param(True, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("role", ["follower", pytest.param("leader", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("cut", CUTS)
+def test_write_is_answered_before_redis_py_gives_up(cut, role, are_others_writing):
+    longest_s, _ = max(writes_during(cut, role, are_others_writing=are_others_writing))
+    assert longest_s <= Redis().get_connection_kwargs()["socket_timeout"] - MARGIN_S
+
+
+def test_writes_at_a_follower_succeed_when_the_leader_vanishes():
+    results = writes_during("leader is isolated", "follower", are_others_writing=False)
+    assert {status for _, status in results} == {AnswerStatus.OK}
