@@ -154,7 +154,12 @@ class ServiceChecker:
                 if now > deadline:
                     facts = f"{self._describe(awaited)} waits for what has happened at {awaited.begins_at:.3f} s"
                     raise Violation("a server that does not keep up lets go", facts)
-            elif not awaited.wait_s and host is not None and not host.paused and not self._is_healthy(awaited):
-                if now > max(awaited.sent_at, host.awake_since) + END_WAIT_WITHIN_S:
-                    facts = f"{self._describe(awaited)} has no reply after {END_WAIT_WITHIN_S:g} s"
-                    raise Violation("a server answers before redis-py gives up", facts)
+            elif self._is_overdue_for_redis_py(awaited):
+                facts = f"{self._describe(awaited)} has no reply after {END_WAIT_WITHIN_S:g} s"
+                raise Violation("a server answers before redis-py gives up", facts)
+
+    def _is_overdue_for_redis_py(self, awaited: Awaited) -> bool:
+        host = awaited.host
+        if awaited.wait_s or host is None or host.paused or self._is_healthy(awaited):
+            return False
+        return self._loop.now > max(awaited.sent_at, host.awake_since) + END_WAIT_WITHIN_S
