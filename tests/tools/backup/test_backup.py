@@ -69,6 +69,37 @@ def contents(directory: Path) -> dict[str, bytes | None]:
 # --- backup ---
 
 
+def backup_of_cluster(cluster_id, place):
+    async def story():
+        async with Hosted("n1", cluster_id=cluster_id) as hosted:
+            return await backup_with(hosted, place)
+
+    return run(story())
+
+
+@pytest.mark.parametrize("scheme", ["", "memory://"])
+def test_backup_of_an_unrelated_cluster_is_not_replaced(tmp_path, scheme):
+    place = place_of(f"{scheme}{(tmp_path / 'monday').as_posix()}")
+    backup_of_cluster("a" * 32, place)
+    good = b"".join(place.read())
+    with pytest.raises(SettingError, match="is the backup of another cluster"):
+        backup_of_cluster("b" * 32, place)
+    assert b"".join(place.read()) == good
+
+
+@pytest.mark.parametrize("later_id", ["a" * 32, "b" * 16 + "a" * 16], ids=["same", "restored"])
+def test_backup_of_a_cluster_with_the_same_origin_is_replaced(place, later_id):
+    backup_of_cluster("a" * 32, place)
+    later = backup_of_cluster(later_id, place)
+    assert BackupReader(place.read(), "").backup == later
+
+
+def test_file_that_is_no_backup_is_replaced(place):
+    Path(place.name).touch()
+    taken = backup_of_cluster(CLUSTER, place)
+    assert BackupReader(place.read(), "").backup == taken
+
+
 async def test_backup_contains_all_answered_writes_and_describes_its_cluster(place: LocalFile) -> None:
     async with Hosted("n1", "n2", "n3") as hosted:
         leader = await hosted.leader()

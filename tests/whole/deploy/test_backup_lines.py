@@ -41,30 +41,30 @@ def follow(backup, tmp_path):
     def run(program, take="true", send="cat taken"):
         (tmp_path / "taken").write_bytes(backup)
         (tmp_path / "backups").mkdir()
-        kept = tmp_path / ("backups/monday.backup" if program == "scp" else "monday.backup")
-        kept.write_bytes(LAST)
+        folder = tmp_path / "backups" if program == "scp" else tmp_path
+        (folder / "2027-01-01-030000.backup").write_bytes(LAST)
         script = f"take() {{ {take}; }}; send() {{ {send}; }}{STAND_INS}{LINES[program]}"
         done = subprocess.run(["bash", "-c", script, sys.executable], cwd=tmp_path, timeout=120)
-        return done.returncode == 0, kept.read_bytes()
+        return done.returncode == 0, {file.read_bytes() for file in folder.glob("[0-9]*.backup")}
 
     return run
 
 
 @pytest.mark.parametrize("program", LINES)
-def test_complete_backup_replaces_the_last_one(follow, backup, program):
-    assert follow(program) == (True, backup)
+def test_complete_backup_is_kept_beside_the_last_one(follow, backup, program):
+    assert follow(program) == (True, {LAST, backup})
 
 
 @pytest.mark.parametrize("program", LINES)
 def test_failed_backup_keeps_the_last_one(follow, program):
-    assert follow(program, take="false") == (False, LAST)
+    assert follow(program, take="false") == (False, {LAST})
 
 
 @pytest.mark.parametrize("program", LINES)
 def test_broken_transfer_keeps_the_last_backup(follow, program):
-    assert follow(program, send="head -c 100 taken; false") == (False, LAST)
+    assert follow(program, send="head -c 100 taken; false") == (False, {LAST})
 
 
 @pytest.mark.parametrize("program", ["docker", "kubectl"])
 def test_stream_that_ends_early_without_an_error_keeps_the_last_backup(follow, program):
-    assert follow(program, send="head -c 100 taken") == (False, LAST)
+    assert follow(program, send="head -c 100 taken") == (False, {LAST})

@@ -250,6 +250,8 @@ def follow(commands: str, pods: Pods) -> None:
 def test_backup_is_restored_as_documented(pods: Pods) -> None:
     assert pods.tf_raft("tf-raft-0", "prompt", script="SET a saved\n").stdout == "OK\n"
     follow(BACKUP, pods)
+    (dated,) = pods.directory.glob("[0-9]*.backup")
+    dated.rename(pods.directory / "monday.backup")
     assert pods.tf_raft("tf-raft-0", "prompt", script="SET a later\n").stdout == "OK\n"
     follow(RESTORE, pods)
     pods.wait_until_all_is_well("n1", "n2", "n3")
