@@ -1,4 +1,4 @@
-"""While log time is ahead of the clock, the leader refuses the dates that it would reach far too early."""
+"""While log time is ahead of the clock, a key with a date still expires at that date by the clock."""
 
 import pytest
 
@@ -6,12 +6,12 @@ from tests.support.node_lab import NOW_S, Lab
 from tests.support.script_lab import encoded
 from tfraft.core.messages import AppendEntriesReply, RequestVoteReply
 from tfraft.core.requests import ClientRequest
+from tfraft.node.clock import RATE_AHEAD
 from tfraft.store import codec
 from tfraft.store.transactions import join_commands, replies_in, transaction
 
 HOURS_2 = 7200
 SOON = str(int(NOW_S) + 600)
-REFUSAL = b"7200 s too early, because the time in the log is ahead of the clock: give a duration instead, as with EX"
 
 
 class Leader:
@@ -40,8 +40,9 @@ class Leader:
         return self.lab.answers.pop().response
 
     @property
-    def value(self):
-        return self.lab.machine.query(encoded("GET", "k"))
+    def left_s(self):
+        """The time by the clock until the key expires."""
+        return int(self.lab.machine.query(encoded("PTTL", "k"))[1:]) / 1000 / RATE_AHEAD
 
 
 @pytest.mark.parametrize(
@@ -65,31 +66,29 @@ class Leader:
         ),
     ],
 )
-def test_date_that_log_time_has_passed_is_refused_and_nothing_changes(command):
+def test_date_that_log_time_has_passed_is_kept(command):
     leader = Leader()
-    assert REFUSAL in leader.reply_to(command)
-    assert leader.value == b"$3\r\nold\r\n"
+    leader.reply_to(command)
+    assert leader.left_s == pytest.approx(600, abs=1.1)
 
 
 def test_other_commands_of_a_batch_are_executed():
     batch = join_commands([encoded("EXPIREAT", "k", SOON), encoded("INCR", "n")])
-    refused, executed = replies_in(Leader().reply_to(batch))
-    assert (REFUSAL in refused, executed) == (True, b":1\r\n")
+    assert replies_in(Leader().reply_to(batch)) == [b":1\r\n", b":1\r\n"]
 
 
-@pytest.mark.parametrize(
-    ("ahead_s", "in_s", "is_refused"),
-    [
-        (HOURS_2, -1, False),
-        (HOURS_2, 2 * HOURS_2 - 10, True),
-        (HOURS_2, 2 * HOURS_2 + 10, False),
-        (0.5, 0.2, False),
-        (0, 600, False),
-    ],
-)
-def test_only_a_future_date_that_is_mostly_past_by_log_time_is_refused(ahead_s, in_s, is_refused):
-    reply = Leader(ahead_s).reply_to(encoded("PEXPIREAT", "k", str(int((NOW_S + in_s) * 1000))))
-    assert reply.startswith(b"-") == is_refused
+@pytest.mark.parametrize("in_s", [1, HOURS_2, 5 * 3600, 5 * 86400])
+def test_key_expires_at_its_date_by_the_clock(in_s):
+    leader = Leader()
+    leader.reply_to(encoded("PEXPIREAT", "k", str(int((NOW_S + in_s) * 1000))))
+    assert leader.left_s == pytest.approx(in_s, abs=0.1)
+
+
+@pytest.mark.parametrize("ahead_s", [0, 0.5])
+def test_date_is_unchanged_while_the_clocks_nearly_agree(ahead_s):
+    leader = Leader(ahead_s)
+    leader.reply_to(encoded("EXPIREAT", "k", SOON))
+    assert leader.lab.machine.query(encoded("EXPIRETIME", "k")) == b":%b\r\n" % SOON.encode()
 
 
 @pytest.mark.lua
@@ -99,7 +98,7 @@ def test_script_may_compute_its_date_from_log_time(date):
     assert Leader().reply_to(encoded("EVAL", script, "0")) == b":600\r\n"
 
 
-def test_new_leader_judges_a_date_only_when_it_has_applied_its_log():
+def test_new_leader_converts_a_date_only_when_it_has_applied_its_log():
     leader = Leader(is_applied=False)
     lab = leader.lab
     raft = lab.node.raft.state
@@ -108,4 +107,5 @@ def test_new_leader_judges_a_date_only_when_it_has_applied_its_log():
     lab.time_out()
     leader.commit()
     lab.receive(RequestVoteReply(raft.current_term, "b", True))
-    assert b"too early" in leader.reply_to(encoded("EXPIREAT", "k", SOON))
+    leader.reply_to(encoded("EXPIREAT", "k", SOON))
+    assert leader.left_s == pytest.approx(600, abs=1.1)

@@ -1,41 +1,50 @@
-"""The dates in commands: where they are, and which of them a log time that is ahead spoils."""
-
-from contextlib import nullcontext
+"""The dates in commands: where they are, and how they are converted to a log time that is ahead."""
 
 import pytest
 
 from tests.support.script_lab import encoded
 from tfraft.store import codec, registry
-from tfraft.store.dates import TimeAhead, dates_in, may_have_date, with_duration
-from tfraft.store.scripting.runner import ScriptLimits, ScriptRunner, ScriptStopped
+from tfraft.store.dates import TimeAhead, may_have_date, with_duration
+from tfraft.store.scripting.runner import ScriptLimits, ScriptRunner
 from tfraft.store.store import Store
-from tfraft.store.transactions import join_commands, split_commands, transaction
+from tfraft.store.transactions import join_commands, transaction
 
-AHEAD = TimeAhead(wall_ms=10_000, log_ms=20_000)
+AHEAD = TimeAhead(wall_ms=10_000, log_ms=20_000, rate=0.5)
 DATED = {
-    "SET k v NX exat 5": [5000],
-    "SET k EXAT EX 5": [],
-    "GETEX k PXAT 5": [5],
-    "MSETEX 2 EXAT 1 b 2 EXAT 5": [5000],
-    "INCREX k BYINT 2 EXAT 5": [5000],
-    "EXPIREAT k 5 NX": [5000],
-    "PEXPIREAT k 5": [5],
-    "HEXPIREAT k 5 FIELDS 1 f": [5000],
-    "HPEXPIREAT k 5 FIELDS 1 f": [5],
-    "HGETEX k EXAT 5 FIELDS 1 f": [5000],
-    "HSETEX k PXAT 5 FIELDS 1 EXAT 7": [5],
-    "RESTORE k 5 payload REPLACE ABSTTL": [5],
-    "RESTORE k 5 payload": [],
-    "HGETEX k FIELDS 2 EXAT 7": [],
-    "TF.IN 1 EXPIREAT k 5": [5000],
-    "EXPIREAT k": [],
+    "SET k v NX exat 14": "SET k v NX exat 22",
+    "SET k EXAT EX 14": None,
+    "GETEX k PXAT 14000": "GETEX k PXAT 22000",
+    "MSETEX 2 EXAT 14 b 2 EXAT 14": "MSETEX 2 EXAT 14 b 2 EXAT 22",
+    "INCREX k BYINT 2 EXAT 14": "INCREX k BYINT 2 EXAT 22",
+    "EXPIREAT k 14 NX": "EXPIREAT k 22 NX",
+    "PEXPIREAT k 14000": "PEXPIREAT k 22000",
+    "HEXPIREAT k 14 FIELDS 1 f": "HEXPIREAT k 22 FIELDS 1 f",
+    "HPEXPIREAT k 14000 FIELDS 1 f": "HPEXPIREAT k 22000 FIELDS 1 f",
+    "HGETEX k EXAT 14 FIELDS 1 f": "HGETEX k EXAT 22 FIELDS 1 f",
+    "HSETEX k PXAT 14000 FIELDS 1 EXAT 14": "HSETEX k PXAT 22000 FIELDS 1 EXAT 14",
+    "RESTORE k 14000 payload REPLACE ABSTTL": "RESTORE k 22000 payload REPLACE ABSTTL",
+    "RESTORE k 14000 payload": None,
+    "HGETEX k FIELDS 2 EXAT 14": None,
+    "TF.IN 14 EXPIREAT k 14": "TF.IN 14 EXPIREAT k 22",
+    "TF.WAIT EXPIREAT k 14 ticket": None,
+    "EXPIREAT k": None,
 }
+"""Commands, and what they are converted to; None if they stay as they are."""
 
 
 @pytest.mark.parametrize(("line", "expected"), DATED.items())
 def test_dates_are_found_among_the_options_only(line, expected):
-    assert list(dates_in(line.encode().split())) == expected
+    assert AHEAD.shift(line.encode().split()) == (expected or line).encode().split()
     assert may_have_date(encoded(*line.split())) or not expected
+
+
+@pytest.mark.parametrize(
+    ("date", "expected"),
+    [(10, 10), (11, 21), (30, 30), (2**63 - 1, 2**63 - 1)],
+    ids=["past", "rounded up", "after the two times meet", "huge"],
+)
+def test_date_becomes_the_log_time_of_that_moment(date, expected):
+    assert AHEAD.shift([b"EXPIREAT", b"k", b"%d" % date])[2] == b"%d" % expected
 
 
 @pytest.mark.parametrize(
@@ -48,6 +57,7 @@ def test_dates_are_found_among_the_options_only(line, expected):
         ("PEXPIREAT k 1000", "PEXPIREAT k 1000"),
         ("SET k v", "SET k v"),
         ("SET", "SET"),
+        ("UNKNOWN", "UNKNOWN"),
     ],
 )
 def test_future_date_can_be_turned_into_a_duration(line, expected):
@@ -60,22 +70,25 @@ def test_each_command_that_takes_a_date_is_known():
     assert dated - {line.split()[0] for line in DATED} == {"XCLAIM"}  # Its time is that of a delivery.
 
 
-def test_each_part_with_a_spoiled_date_is_replaced_as_a_whole():
-    spoiled = codec.encode(transaction([], [encoded("INCR", "n"), encoded("EXPIREAT", "k", "25")]))
-    others = [encoded("EXPIREAT", "k", "10"), encoded("EXPIREAT", "k", "30"), b"no command"]
-    refusal = AHEAD.with_refusals(spoiled)
-    assert codec.decode(refusal)[0] == b"TF.REFUSE"
-    assert split_commands(AHEAD.with_refusals(join_commands([spoiled, *others]))) == [refusal, *others]
+def test_dates_in_a_batch_and_in_a_transaction_are_converted():
+    def batch(date):
+        expire = encoded("EXPIREAT", "k", date)
+        watched_key = encoded("EXPIREAT", "k", "14")
+        atomic = codec.encode(transaction([(watched_key, 1)], [encoded("INCR", "n"), expire, expire]))
+        return join_commands([expire, b"no command", atomic, expire])
+
+    assert AHEAD.shift_encoded(batch("14")) == batch("22")
 
 
 @pytest.mark.lua
 @pytest.mark.parametrize(
-    ("read", "date", "is_stopped"),
-    [("'GET', 'k'", 25, True), ("'TIME'", 25, False), ("'EXPIRETIME', 'k'", 25, False), ("'TIME'", 15, True)],
+    ("read", "date", "expected"),
+    [("'GET', 'k'", 26, 28), ("'TIME'", 26, 26), ("'EXPIRETIME', 'k'", 26, 26), ("'TIME'", 14, 22)],
 )
-def test_script_that_has_read_log_time_is_stopped_only_for_a_date_that_has_passed(read, date, is_stopped):
+def test_date_of_a_script_that_has_read_log_time_is_converted_only_if_it_has_passed(read, date, expected):
     runner = ScriptRunner(ScriptLimits(10, 1 << 24, 1 << 20), clock=lambda: 0)
     runner.time_ahead = AHEAD
-    script = f"redis.call({read}) redis.call('EXPIREAT', 'k', {date})"
-    with pytest.raises(ScriptStopped, match="too early") if is_stopped else nullcontext():
-        runner.run(Store().draft(AHEAD.log_ms).first_database, [b"EVAL", script.encode(), b"0"])
+    database = Store().draft(AHEAD.log_ms).first_database
+    script = f"redis.call({read}) redis.call('SET', 'k', 1, 'EXAT', {date})"
+    runner.run(database, [b"EVAL", script.encode(), b"0"])
+    assert registry.run(database, [b"EXPIRETIME", b"k"]) == b":%d\r\n" % expected

@@ -153,9 +153,8 @@ def clock_behind(facts: Facts) -> Iterator[Diagnosis]:
         Severity.WARNING,
         f"The clock of {leader.server_id}, the leader, is {duration(behind_s)} behind the time in the log.",
         "The clock of a leader was ahead, or this one was set back. Time in the log never goes back: it now advances "
-        "with the monotonic clock, slightly slower, until the difference is gone. Durations such as those of "
-        f"EXPIRE and of locks are correct, but dates as in EXPIREAT come {duration(behind_s)} too early. "
-        f"So dates within the next {duration(2 * behind_s)} are refused.",
+        "with the monotonic clock, slightly slower, until the difference is gone. Keys and locks still expire on "
+        f"time, but EXPIRETIME shows their dates up to {duration(behind_s)} later.",
         "Synchronize the clocks of all machines by NTP (chrony, systemd-timesyncd), and check that it works. If "
         "the clocks are right, nothing needs to be done: the difference is gone in about "
         f"{duration(behind_s / (1 - RATE_AHEAD))}.",

@@ -1,6 +1,6 @@
 """Converts expiry times for a cluster whose log time is ahead of the clock (see `node/clock.py`).
 
-Such a cluster would reach the dates of a source too early, and refuses the nearer ones (`store/dates.py`). So an import
+A leader of 0.14.0 or earlier would reach the dates of a source too early, and refuses the nearer ones. So an import
 sends durations instead. The dates that the cluster returns, or has in a backup, are converted back to the clock.
 """
 
@@ -9,25 +9,12 @@ from typing import Any
 
 from tfraft.node.clock import RATE_AHEAD, WARN_AHEAD_S
 from tfraft.node.reporting.status import NodeStatus
-from tfraft.store.dates import with_duration
-from tfraft.support.record import record
+from tfraft.store.dates import TimeAhead, with_duration
 from tfraft.tools.import_export.parts import Words
 
 
-@record
-class LogTimeAhead:
-    """Log time was `log_ms` when our clock showed `wall_ms`. It runs more slowly until the two meet."""
-
-    wall_ms: float
-    log_ms: float
-
-    def to_log(self, date_ms: float) -> int:
-        """The log time at this date of the clock."""
-        return round(max(date_ms, self.log_ms + RATE_AHEAD * (date_ms - self.wall_ms)))
-
-    def to_wall(self, log_ms: int) -> int:
-        """The inverse of `to_log`."""
-        return round(min(log_ms, self.wall_ms + (log_ms - self.log_ms) / RATE_AHEAD))
+class LogTimeAhead(TimeAhead):
+    """Log time was `log_ms` when our clock showed `wall_ms`."""
 
     def convert_write(self, words: Words) -> Words:
         """The command with a duration in place of its date, if it has one that is still to come."""
@@ -47,4 +34,4 @@ def log_time_ahead(status: NodeStatus | None) -> LogTimeAhead | None:
     """The conversion for the cluster of this server; None if its log time is not ahead."""
     if status is None or status.log_time_ahead_s < WARN_AHEAD_S:
         return None
-    return LogTimeAhead(1000 * time.time(), 1000 * (status.clock_s + status.log_time_ahead_s))
+    return LogTimeAhead(1000 * time.time(), 1000 * (status.clock_s + status.log_time_ahead_s), RATE_AHEAD)
