@@ -5,6 +5,8 @@ import errno
 import os
 import socket
 import struct
+import subprocess
+import sys
 from unittest.mock import Mock
 
 import pytest
@@ -112,13 +114,39 @@ def test_connection_to_another_address_than_loopback_is_not_looked_up():
     assert not comes_from_other_account(asyncio.BaseTransport({"sockname": ("192.0.2.1", 7001)}))
 
 
-def test_open_connection_without_a_local_socket_is_let_in(listener, stranger):
+@pytest.mark.parametrize(("kernel", "is_refused"), [("6.6.87.2-microsoft-standard-WSL2", False), ("6.1.0-amd64", True)])
+def test_open_connection_without_a_local_socket_is_let_in_only_on_wsl(
+    listener, stranger, monkeypatch, kernel, is_refused
+):
+    monkeypatch.setattr(os, "uname", lambda: Mock(release=kernel))
     with stranger.connect(address_of(listener)) as client:
         try:
             client.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)  # It then vanishes without a packet.
         except PermissionError:
             pytest.skip("needs root")
-    assert not accepts_other_account(listener)
+    assert accepts_other_account(listener) == is_refused
+
+
+AS_NOBODY = """
+import encodings.idna, os, socket
+from tfraft.support.system.local_accounts import is_other_account
+with socket.create_server(("127.0.0.1", 0)) as listener:
+    {become_nobody}
+    with socket.create_connection(listener.getsockname()) as client:
+        print(os.geteuid(), is_other_account(client.getsockname(), client.getpeername()))
+"""
+
+
+@pytest.mark.process
+@pytest.mark.parametrize(
+    ("become_nobody", "is_refused"), [("os.setuid(65534)", False), ("os.unshare(os.CLONE_NEWUSER)", True)]
+)
+def test_nobody_is_a_stranger_only_in_a_user_namespace(become_nobody, is_refused):
+    program = AS_NOBODY.format(become_nobody=become_nobody)
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True)
+    if "PermissionError" in done.stderr:
+        pytest.skip("needs root")
+    assert done.stdout == f"65534 {is_refused}\n", done.stderr
 
 
 @pytest.mark.parametrize(
