@@ -200,8 +200,11 @@ def test_writes_are_accepted_again_after_flushall(site, small_limit, restarts):
 
 
 @with_and_without_tls
-def test_old_values_do_not_fill_a_small_server(site, small_limit):
-    _, client = start(site, small_limit)
+@pytest.mark.parametrize("is_set_later", [False, True], ids=["setting", "CONFIG SET"])
+def test_old_values_do_not_fill_a_small_server(site, small_limit, is_set_later):
+    _, client = start(site) if is_set_later else start(site, small_limit)
+    if is_set_later:
+        client.config_set("maxmemory", small_limit.partition("=")[2])
     # Small and large strings each have a history.
     values = {number: bytes(900 + number) for number in range(250)}
 

@@ -124,11 +124,15 @@ def test_stray_is_found_by_members_whose_settings_have_no_address(site):
     eventually(partial(refuses, site), "n1 to refuse writes")
 
 
-def test_member_that_is_its_own_only_founder_is_reported(site):
+def test_only_founder_with_other_members_starts_only_with_the_addresses_that_it_names(site):
     servers = start_cluster(site)
     assert servers["n1"].end() == 0
-    start_alone(site)
-    eventually(lambda: "n1 is its own only founder" in site.tf_raft("doctor", at="n2").stdout, "the finding")
+    refused = start_alone(site)
+    assert refused.exit_code() == 2
+    founders = refused.last_words.split()[-1]
+    assert founders == ",".join(map(site.address, NAMES))
+    site.serve("n1", "--founders", founders)
+    assert write(site, "n1", "old", 1) == 51
 
 
 def test_only_founder_adds_no_server_until_it_is_restarted_without_that_setting(site):

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from tfraft.core.base import Base, Snapshot
+from tfraft.core.config import RaftConfig
 from tfraft.core.effects import Committed, Effects
 from tfraft.core.log import Log
 from tfraft.core.raft import Raft
@@ -138,12 +139,19 @@ class Compaction:
 
     def empty_log(self) -> None:
         """Remove all entries that the latest snapshot contains, also those that are kept for slow followers."""
+        self._trim_again(replace(self._raft.state.config, keep_entries=0))
+
+    def shorten_log(self, keep_bytes: int) -> None:
+        """Keep about this much for slow followers, of the entries that the latest snapshot contains."""
+        self._trim_again(replace(self._raft.state.config, keep_bytes=keep_bytes))
+
+    def _trim_again(self, config: RaftConfig) -> None:
         state = self._raft.state
         if state.snapshots.latest is not None and not self._stopped:
-            config = state.config
-            state.config = replace(config, keep_entries=0)
-            self._trim(state.snapshots.latest)
+            usual_config = state.config
             state.config = config
+            self._trim(state.snapshots.latest)
+            state.config = usual_config
 
     def read(self, snapshot: Snapshot) -> Iterator[bytes]:
         """The bytes of `snapshot`, which must be the latest one. Blocks. Raises `CorruptSnapshot`."""

@@ -54,7 +54,7 @@ def setup_problems(statuses: Iterable[NodeStatus]) -> list[ServerProblem]:
 
 def undependable_servers(statuses: Sequence[NodeStatus]) -> set[ServerId]:
     """The servers that work now, but might fail the cluster or its clients after another server has stopped."""
-    harmless = {*_PART_OF_A_CHANGE, "snapshot-deleted", "founders-missing", "only-founder"}
+    harmless = {*_PART_OF_A_CHANGE, "snapshot-deleted", "founders-missing"}
     if not redis_commands_seen(statuses):  # The servers may be getting their Redis ports right now.
         harmless.add("redis-address")
     return {found.server_id for found in setup_problems(statuses) if found.problem.kind not in harmless}
