@@ -35,7 +35,9 @@ class Compose:
     def __init__(self, directory: Path) -> None:
         self._directory = directory
         self._image = Image()
-        self._services = yaml.safe_load((DEPLOY / "compose.yaml").read_text("utf-8"))["services"]
+        text = (DEPLOY / "compose.yaml").read_text("utf-8")
+        with_defaults = re.sub(r"\$\{\w+:-(.*?)\}", r'"\1"', text)  # As if the user had set no variable.
+        self._services = yaml.safe_load(with_defaults)["services"]
 
     def service(self, name: str) -> Spec:
         """The container of one service."""

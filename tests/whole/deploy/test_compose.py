@@ -209,3 +209,8 @@ def test_documented_ports_lead_to_the_port_that_the_image_listens_on(variable, u
     documented = [f"127.0.0.1:{outside}:{inside}" for outside in range(int(first), int(last) + 1)]
     mapped = [port for server in SERVERS for port in server["ports"] if port.endswith(f":{inside}")]
     assert mapped == documented
+
+
+def test_each_server_has_a_memory_limit_of_its_own(tmp_path):
+    limits = [Compose(tmp_path).service(name).environ["TFRAFT_MAX_MEMORY_BYTES"] for name in ("n1", "n2", "n3")]
+    assert limits == [str(512 * 2**20)] * 3
