@@ -167,9 +167,19 @@ def test_plan_with_scripts_is_refused_if_lua_is_missing(without_lua):
         run_plan(replace(draw_plan(1), script_clients=1), Trace())
 
 
+@pytest.mark.parametrize("option", ["--upgrades", "--long-commands", "--locks", "--shortages", "--overlap", "--watch"])
+def test_option_adds_its_feature_to_no_plan_with_bounds_on_time(plans_of, option):
+    assert [plan.seed for plan in plans_of(option) if plan.overload or plan.has_drills] == []
+
+
+def test_upgrades_exclude_the_rare_programs_as_in_a_mix(plans_of):
+    assert [plan.seed for plan in plans_of("--upgrades") if plan.has_rare_programs] == []
+
+
 def test_fixed_membership_changes_no_voter_and_loses_no_disk(plans_of):
     for plan in plans_of("--fixed-membership"):
         assert plan.change_every_s is None
+        assert not plan.founds_in_turn
         assert FaultKind.LOSE_DISK not in {*plan.allowed, *plan.fault_every_s}
 
 
