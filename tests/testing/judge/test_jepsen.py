@@ -2,16 +2,17 @@
 
 import json
 import shlex
+from dataclasses import replace
 from random import Random
 
 import pytest
 
 from tfraft.cli.app import run
-from tfraft.cli.commands.check import best_verdict
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.errors import SettingError
 from tfraft.testing.judge.jepsen import recording_in
 from tfraft.testing.judge.linearizability import STEPS, judge
+from tfraft.testing.judge.readings import best_reading
 
 
 def event(process, outcome, function, value, more=""):
@@ -117,6 +118,8 @@ BEGINS_WITH_A_VALUE = {
     "1": call("cas", "[1 2]", outcome="info") + read("2", process=1),
     "2": call("cas", "[3 2]", outcome="fail") + read("2"),
     '[1 "a b"]': read('[1 "a b"]'),
+    '"a b"': call("get", "nil", '"a b"', more=":key 1") + call("put", '"c"', more=":key 1"),
+    "3": event(1, "invoke", "write", "3") + read("3") + call("write", "1") + read("1") + read("3"),
     "{:x 1, :y 2}": call("txn", "[[:r :x nil] [:r :y nil]]", "[[:r :x 1] [:r :y 2]]"),
 }
 
@@ -139,8 +142,53 @@ def test_json_names_the_initial_value_that_is_needed(check):
 
 
 @pytest.mark.parametrize("attempt", [("write", "3"), ("cas", "[nil 3]")])
-def test_value_of_a_refused_write_is_no_initial_value(check, attempt):
-    assert check(call(*attempt, outcome="fail") + read("3"))[0] == ExitCode.VIOLATION
+def test_value_of_a_refused_write_is_a_violation_once_the_initial_value_is_stated(check, attempt):
+    text = call(*attempt, outcome="fail") + read("3")
+    assert (check(text)[0], check(text, "--initial", "nil")[0]) == (ExitCode.UNHEALTHY, ExitCode.VIOLATION)
+
+
+def test_value_of_a_refused_write_after_the_first_read_is_a_violation(check):
+    assert check(read("nil") + call("write", "3", outcome="fail") + read("3"))[0] == ExitCode.VIOLATION
+
+
+def test_write_that_times_out_may_name_its_value_only_then():
+    assert passes(call("write", "1") + call("write", "nil", "3", outcome="info") + read("3", process=1))
+
+
+KEYED = call("write", "[1 1]") + call("write", "[2 2]") + read("[1 1]") + read("nil", outcome="info")
+
+
+def test_reads_of_nil_in_a_history_of_pairs_get_no_verdict_but_the_options_that_decide(check):
+    code, lines = check(KEYED)
+    assert (code, lines[1]) == (ExitCode.UNHEALTHY, "State whether your test has keys: --keys yes, or --keys no")
+    assert (check(KEYED, "--keys", "yes")[0], check(KEYED, "--keys", "no")[0]) == (0, ExitCode.VIOLATION)
+
+
+def test_json_names_the_keys_that_are_needed(check):
+    _, (line,) = check(KEYED, "--json")
+    assert json.loads(line)["value"]["needs_keys"] == "yes"
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        call("add", "[1 5]") + call("add", "[2 6]") + read("[1 #{5}]"),
+        call("add", "[1 5]") + call("add", "[2 6]") + read("[1 5]"),
+        call("write", "[1 1]", ":ok") + call("write", "[2 2]", "nil") + read("[1 1]"),
+    ],
+    ids=["sets", "counters", "acknowledgements"],
+)
+def test_other_histories_with_keys_and_reads_of_nil_do_not_fail(check, text):
+    assert (check(text)[0], check(text, "--keys", "yes")[0]) == (ExitCode.UNHEALTHY, 0)
+
+
+def test_failure_is_not_blamed_on_a_read_of_another_key(check):
+    _, lines = check(KEYED + call("write", "[2 3]", process=1) + read("[2 2]", process=1))
+    assert 'the reply "2"' in lines[0]
+
+
+def test_keys_are_yes_or_no(check):
+    assert check(KEYED, "--keys", "1")[0] == 2
 
 
 def test_failed_call_needs_no_valid_value(check):
@@ -155,7 +203,7 @@ def test_read_that_is_invoked_with_its_pair_is_refused():
 def test_failure_is_not_blamed_on_a_read_of_the_initial_value(check):
     code, lines = check(read("0") + call("write", "1") + call("write", "2") + read("1"))
     assert (code, 'the reply "1"' in lines[0]) == (ExitCode.VIOLATION, True)
-    assert "This takes 0 as the initial value   (--initial VALUE)" in lines
+    assert "The history fails with every initial value." in lines
 
 
 def test_command_that_draws_keeps_the_initial_value(check):
@@ -236,13 +284,13 @@ def test_verdict_for_a_stated_initial_value_is_that_of_a_search_through_all_orde
         assert passes(as_edn(events, rng), initial) is has_order(events, initial), seed
 
 
-def test_history_fails_only_if_no_value_that_nobody_writes_can_be_the_initial_one():
+def test_history_fails_exactly_if_no_initial_value_explains_it():
     for seed in range(200):
         rng = Random(seed)
         events = random_events(rng)
-        verdict, guess = best_verdict(recording_in(as_edn(events, rng)), STEPS)
-        if verdict.is_linearizable:
-            assert (has_order(events, guess or "nil"), has_order(events, "nil")) == (True, guess is None), seed
+        reading = best_reading(replace(recording_in(as_edn(events, rng)), other_reading=None), STEPS)
+        if reading.verdict.is_linearizable:
+            assert has_order(events, reading.initial or "nil"), seed
+            assert has_order(events, "nil") is reading.is_first, seed
         else:
-            written = {values[-1] for _, _, function, values in events if function != "read"}
-            assert not any(has_order(events, value) for value in {"nil", *(set(VALUES) - written)}), seed
+            assert not any(has_order(events, value) for value in VALUES), seed

@@ -4,6 +4,7 @@
     history_files, json_lines, jepsen, jepsen_events, edn
                         the formats of history files
     initial_values      the values with which the registers of a Jepsen history begin, or may have begun
+    readings            the verdict on a file that can be read in several ways
     models, command_steps
                         the effect of each command, and the parts of each operation
     groups              divides a history into independent groups

@@ -4,7 +4,7 @@ Operations that were definitely not executed are left out. An operation without 
 after its invocation, or never: its return time is infinity.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
 from enum import Enum
 from math import inf
@@ -51,10 +51,14 @@ class Recording:
     """What a history file says: the operations that were or may have been executed, sorted by invocation time."""
 
     operations: list[Operation]
-    refused: Sequence[Operation] = ()
-    """The operations that were not executed. They are needed only if `assumes_nil`."""
     assumes_nil: bool = False
-    """Whether the registers begin as nil only because nobody has stated their initial value."""
+    """Whether the registers begin as nil only because the user has not stated their initial value."""
+    has_strings: bool = False
+    """Whether its values are stored as plain text, and not as EDN."""
+    has_keys: bool = False
+    """Whether each value of a Jepsen history was taken for a pair [key value]."""
+    other_reading: Recording | None = None
+    """The same file with the opposite of `has_keys`, if that fits too, and the user has not chosen."""
 
 
 class History:

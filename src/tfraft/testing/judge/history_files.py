@@ -21,8 +21,10 @@ def write_history(path: Path, operations: Iterable[Operation], source: str, titl
         file.writelines(json_lines.lines_of(operations, source, title))
 
 
-def read_history(path: Path, kind: str | None = None, initial: str | None = None) -> Recording:
-    """The history in a file. `kind` and `initial` are the model and the initial value of a Jepsen history.
+def read_history(
+    path: Path, kind: str | None = None, initial: str | None = None, has_keys: bool | None = None
+) -> Recording:
+    """The history in a file. The other arguments are for a Jepsen history: see `jepsen.recording_in`.
 
     Raises SettingError if the file is invalid or empty."""
     try:
@@ -36,9 +38,11 @@ def read_history(path: Path, kind: str | None = None, initial: str | None = None
         if _ARRAY.match(text):
             raise SettingError("the file is a single array, but a history needs one object per line   (jq -c '.[]')")
         if not _JSON.match(text):
-            return jepsen.recording_in(text, kind, initial)
+            return jepsen.recording_in(text, kind, initial, has_keys)
         if initial is not None:
             raise SettingError("--initial is for histories of Jepsen. In this format, begin with a SET")
+        if has_keys is not None:
+            raise SettingError("--keys is for histories of Jepsen. In this format, each command names its key")
         operations = list(json_lines.operations_in(text.encode().split(b"\n")))
         _check_has_replies(operations)
     except ValueError as error:  # A SettingError from above, or a file in another encoding.

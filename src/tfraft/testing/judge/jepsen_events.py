@@ -46,8 +46,10 @@ def calls_in(text: str) -> list[Call]:
     calls = []
     for invocation, completion in pairs:
         invoked_at = times[id(invocation)]
-        if completion is None or completion[":type"] == ":info":
+        if completion is None:
             calls.append(Call(invocation, invoked_at))
+        elif completion[":type"] == ":info":
+            calls.append(Call(invocation if is_log else _with_chosen_value(invocation, completion), invoked_at))
         elif completion[":type"] == ":ok":
             if times[id(completion)] < invoked_at:
                 process = completion.get(":process")
@@ -115,6 +117,15 @@ def _times_of(events: Sequence[Event], has_times: bool) -> dict[int, float]:
         latest = max(event[":time"] / 1e9, nextafter(latest, inf))
         times[id(event)] = latest
     return times
+
+
+def _with_chosen_value(invocation: Event, info: Event) -> Event:
+    """A client may choose what it writes after the invocation. If the write times out, its `:info` has that value."""
+    value = info.get(":value")
+    is_error = isinstance(value, str) and value.startswith(":")  # Such as :timed-out.
+    if invocation.get(":value") is None and invocation.get(":f") in (":write", ":cas", ":add") and not is_error:
+        return invocation | {":value": value}
+    return invocation
 
 
 def _is_failed_comparison(invocation: Event, failure: Event) -> bool:
