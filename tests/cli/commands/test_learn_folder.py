@@ -118,11 +118,11 @@ def test_node_that_is_begun_again_has_no_milestone(capsys):
     assert "You are at" not in learn(capsys)
 
 
-def test_sources_of_a_command_are_the_files_that_it_names():
+def test_built_file_and_notes_are_no_sources_of_a_command():
     for name in ("node.rs", "node", "notes.txt"):
         Path(name).touch()
     code = code_of("check", NODE, None, "./node", "rustc -o node node.rs")
-    assert (code.sources(), code.built_files()) == ([Path("node.rs")], [Path("node")])
+    assert (set(code.sources(NODE)), code.built_files()) == ({Path("node.rs").absolute()}, [Path("node").absolute()])
 
 
 @pytest.mark.process

@@ -5,6 +5,8 @@ student_api a server as the student sees it: the argument `me` of all functions
 source      the text of the student's file, and what its lines do
 student     loads that file, calls its functions, and records which lines ran
 own_modules gives each server its own copy of the student's modules
+node_sources
+            the source files in the folder of a whole node
 steps/      the first five steps, and their check
 final/      the sixth step, in which students write the whole node
 debugger/   steps through a run of such a node

@@ -4,7 +4,7 @@ A step of the course is checked with its scenes (see `learn/course/__init__.py`)
 the action on the command line, such as "check" or "debug".
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -103,13 +103,22 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
         )
     if what == "debug":
         return debug(find_target, scene, options.http_hosts, insecure=options.insecure)
-    checked = fingerprint_of(code.sources())
+    checked = fingerprint_of(code.sources(step))
+
+    def after_build() -> None:
+        # The student's build may write source files, as tsc does. That is no change during the check.
+        if "--build" in code.arguments:
+            named = {str(file) for file in code.named_files()}
+            before = {name: checked[name] for name in named & checked.keys()}
+            checked.clear()
+            checked.update(fingerprint_of(code.sources(step)) | before)
+
     with handling_signals(exit_once):
         if scene or options.verbose or options.save_input is not None:
             server = None if options.save_input is None else (options.server or "").lower()
             result = check_scene(find_target(), CheckScene(scene, options.verbose, server), options.save_input)
         else:
-            result = SceneResult(check(step, code, seeds, first_seed, options), [], [])
+            result = SceneResult(check(step, code, seeds, first_seed, options, after_build), [], [])
     failure = result.report.failure
     if not scene:
         _remember_verdict(step, code, checked | fingerprint_of(code.built_files()), has_passed=failure is None)
@@ -128,6 +137,7 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
 def _remember_verdict(step: AnyStep, code: StudentCode, checked: dict[str, str], *, has_passed: bool) -> None:
     """Store a pass. Withdraw one if the same code has failed, as with other seeds, unless in the optional scenes."""
     file = "" if "--command" in code.arguments else str(code.path.absolute())
+    folders = [str(folder) for folder in code.folders()] if step.name == NODE.name else []
     for folder in (Path(), code.path.parent):
         known = progress(folder).get(step.name, {})
         if has_passed:
@@ -135,14 +145,30 @@ def _remember_verdict(step: AnyStep, code: StudentCode, checked: dict[str, str],
             is_own = Path(known.get("file") or "").parent == folder.absolute()
             is_foreign = bool(file) and Path(file).parent != folder.absolute()
             if not (is_foreign and is_own and is_finished(known)):
-                remember(step, folder, finished=True, file=file, code=checked, milestone=None)
+                remember(
+                    step,
+                    folder,
+                    finished=True,
+                    file=file,
+                    code=checked,
+                    folders=folders,
+                    stored_at=None,
+                    milestone=None,
+                )
         elif step is not NODE_WITH_SNAPSHOTS:
             is_same_code = known.get("file", "") == file and known.get("code", {}).items() <= checked.items()
             if known.get("finished") and is_same_code:
                 remember(step, folder, finished=False)
 
 
-def check(step: AnyStep, code: StudentCode, seeds: int, first_seed: int, options: CheckOptions) -> Report:
+def check(
+    step: AnyStep,
+    code: StudentCode,
+    seeds: int,
+    first_seed: int,
+    options: CheckOptions,
+    after_build: Callable[[], None],
+) -> Report:
     """Play all scenes of the step and its random clusters, and show the progress of the search for failures."""
     status = ProgressDisplay(is_logged=True)
 
@@ -154,6 +180,7 @@ def check(step: AnyStep, code: StudentCode, seeds: int, first_seed: int, options
         if code.command and isinstance(step, FinalStep):
             on_failure = None if options.as_json else lambda report: None
             with CommandProgram(code.command, build=code.build) as program:
+                program.after_build = after_build
                 return check_node(
                     program, seeds, first_seed=first_seed, scenes=step.scenes, on_progress=show, on_failure=on_failure
                 )

@@ -27,8 +27,8 @@ def _remark_on_pass(name: str, known: dict[str, Any]) -> str:
         return ""
     file = Path(str(known.get("file") or "your program"))
     own_file = Path(f"{name}.py")
-    if not is_finished(known):
-        return f"{file.name} {change_since_pass(known)} since it passed."
+    if change := change_since_pass(known):
+        return f"{change} since it passed."
     if not known["code"]:
         return "Your program has passed once. Its files are unknown, so check it again after each change."
     if own_file.exists() and os.path.realpath(own_file) != os.path.realpath(file):

@@ -1,7 +1,11 @@
 """Stores the progress of a student in each folder. The course still works if the file is lost.
 
 A pass is stored with a *fingerprint* of the code: the hash of each of its files, by path. The step is finished only
-while these files have those hashes.
+while these files have those hashes. The pass of a whole node also has its `folders`, and ends when they get another
+source file (see `learn/course/node_sources.py`).
+
+Releases up to 0.14 have stored fewer hashes, or none. The other files count as unchanged unless they are newer than
+the stored progress was when we first read it: `stored_at`.
 """
 
 import hashlib
@@ -14,7 +18,9 @@ from typing import Any
 
 from tfraft.cli.state_files import state_dir
 from tfraft.learn.course.final.languages import language_of_file
+from tfraft.learn.course.node_sources import sources_in
 from tfraft.learn.course.syllabus import (
+    NODE,
     SYLLABUS,
     AnyStep,
 )
@@ -33,11 +39,21 @@ def _stored() -> dict[str, dict[str, Any]]:
         stored_at = _file().stat().st_mtime
     except OSError, ValueError, AttributeError:
         return {}
-    for table in stored.values():
+    for folder, table in stored.items():
         for known in (table, *_tables_in(table).values()):
             if known.get("finished") is True and not isinstance(known.get("code"), dict):
                 known["code"] = _fingerprint_at(known.get("file"), stored_at)
+        node = _tables_in(table).get(NODE.name, {})
+        if node.get("finished") is True and "folders" not in node:
+            node.update(folders=_folders_of_old_pass(node.get("file"), folder), stored_at=stored_at)
     return stored
+
+
+def _folders_of_old_pass(file: object, folder: str) -> list[str]:
+    """Empty for Python, whose fingerprint had all imported files."""
+    if not file:
+        return [folder]
+    return [os.path.dirname(str(file))] if language_of_file(str(file)) else []
 
 
 def _fingerprint_at(file: object, stored_at: float) -> dict[str, str]:
@@ -80,12 +96,24 @@ def progress(folder: Path) -> dict[str, dict[str, Any]]:
 
 def is_finished(known: dict[str, Any]) -> bool:
     """Whether a step with these values of `progress` has passed, and still has the code that passed."""
-    return known.get("finished") is True and is_unchanged(known["code"])
+    return known.get("finished") is True and change_since_pass(known) is None
 
 
-def change_since_pass(known: dict[str, Any]) -> str:
-    """What is known of the code of a step that has passed, but is not finished. A newer file may only be a copy."""
-    return "may have changed" if _UNKNOWN in known.get("code", {}).values() else "has changed"
+def change_since_pass(known: dict[str, Any]) -> str | None:
+    """A change of the code that has passed, such as "log.js has changed"; None if there is none."""
+    now = fingerprint_of(map(Path, known["code"]))
+    for name, passed in known["code"].items():
+        if now.get(name) != passed:  # Without a hash, a newer file may only be a copy.
+            return f"{Path(name).name} {'may have changed' if passed == _UNKNOWN else 'has changed'}"
+    node_file = Path(known["file"]) if known.get("file") else None
+    for file in sources_in(map(Path, known.get("folders", ())), node_file):
+        if str(file) in known["code"] or not os.access(file, os.R_OK):
+            continue
+        if known.get("stored_at") is None:
+            return f"{file.name} has been added"
+        if file.stat().st_mtime > known["stored_at"]:
+            return f"{file.name} may have changed"
+    return None
 
 
 def _is_of(folder: Path, step: str, known: dict[str, Any]) -> bool:

@@ -12,9 +12,10 @@ from tfraft.cli.commands.learn_actions.progress import own_files
 from tfraft.cli.state_files import state_dir
 from tfraft.errors import SettingError
 from tfraft.learn.course.carry import continued_by
-from tfraft.learn.course.final.builds import OUTPUT_FOLDER, commands_for, in_utf8
+from tfraft.learn.course.final.builds import OUTPUT_FOLDER, commands_for, declarations_in, in_utf8, package_root
 from tfraft.learn.course.final.command import require_program, words_of
-from tfraft.learn.course.final.languages import GO, JAVASCRIPT, LANGUAGES, Language, language_of_file
+from tfraft.learn.course.final.languages import GO, JAVA, JAVASCRIPT, LANGUAGES, Language, language_of_file
+from tfraft.learn.course.node_sources import is_source, sources_in
 from tfraft.learn.course.own_modules import files_imported_by
 from tfraft.learn.course.source import source_of
 from tfraft.learn.course.syllabus import NODE, AnyStep
@@ -50,19 +51,38 @@ class StudentCode:
         except OSError:
             return ""
 
-    def sources(self) -> list[Path]:
-        """The files of this code. Of a program with --command, only those that its commands name are known."""
-        if not self.command:
+    def sources(self, step: AnyStep) -> list[Path]:
+        """The files of this code. For a whole node, these are all source files in its `folders`."""
+        if step.name != NODE.name:
             return [self.path, *files_imported_by(self.path)]
-        named = [Path(word) for word in self.build or self.command if os.path.isfile(word)]
         if "--command" not in self.arguments:
-            return [self.path, *(file for file in named if file.suffix == self.path.suffix)]
+            return [self.path, *sources_in(self.folders(), self.path, [self.path])]
+        named = self.named_files()
+        return [file for file in (*named, *sources_in(self.folders(), None, named)) if file not in self.built_files()]
+
+    def folders(self) -> list[Path]:
+        """Where the sources of a whole node are. With --command: here, and beside each source file that it names."""
+        if "--command" in self.arguments:
+            beside = [file.resolve().parent for file in self.named_files() if is_source(file)]
+            here = Path.cwd()
+            return [here, *dict.fromkeys(folder for folder in beside if not folder.is_relative_to(here))]
+        path = self.path.absolute()
+        language = language_of_file(path.name)
+        if language is GO:
+            return [_go_module_of(path.parent) or path.parent]
+        if language is JAVA:
+            return [Path(package_root(path, declarations_in(JAVA, self.text.encode()).package))]
+        return [path.parent]
+
+    def named_files(self) -> list[Path]:
+        """The files that --build names, or else --command, without those that the build writes."""
+        named = [Path(word).absolute() for word in self.build or self.command if os.path.isfile(word)]
         return [file for file in named if file not in self.built_files()]
 
     def built_files(self) -> list[Path]:
         """The files that --command names if it comes with --build, which writes them during a check."""
         is_built = "--build" in self.arguments
-        return [Path(word) for word in self.command if is_built and os.path.isfile(word)]
+        return [Path(word).absolute() for word in self.command if is_built and os.path.isfile(word)]
 
     def earlier_files(self) -> dict[str, Path]:
         """The student's file for each step. A file beside `path` is preferred to one in the current folder."""

@@ -18,6 +18,7 @@ from tfraft.learn.course.classroom.stored_files import Files
 from tfraft.learn.course.classroom.submissions import MAX_FILE_BYTES, Submission, files_of
 from tfraft.learn.course.final.builds import OUTPUT_FOLDER, commands_for, declarations_in, in_utf8, package_root
 from tfraft.learn.course.final.languages import GO, JAVA, JAVASCRIPT, Language, language_of, language_of_file
+from tfraft.learn.course.node_sources import PROJECT_FILES
 from tfraft.learn.course.starters import is_untouched
 from tfraft.learn.course.syllabus import NODE
 
@@ -27,15 +28,6 @@ MAX_BYTES: Final = 30_000_000
 _MAX_CANDIDATES: Final = 200
 _NOT_PROGRAM_FILES: Final = re.compile(r"\.(pdf|docx?|odt|pptx|png|jpe?g|zip|log|trace)$", re.IGNORECASE)
 _NOTES: Final = re.compile(r"\.(md|txt|iml)$|(^|/)(readme|report|notes|thumbs\.db|desktop\.ini)$", re.IGNORECASE)
-_PROJECT_FILES: Final = (
-    "go.mod",
-    "Cargo.toml",
-    "pom.xml",
-    "build.gradle",
-    "CMakeLists.txt",
-    "Makefile",
-    "package.json",
-)
 _OUTPUT: Final = re.compile(r"(target|build|_build|out|bin|obj|dist|cmake-build-[^/]*)/")
 """The folders into which build tools write."""
 _HANDWRITTEN: Final = re.compile(r"\.(c|cc|cpp|go|h|hpp|hs|java|kt|ml|py|rb|rs|sh)$|/dune$")
@@ -120,7 +112,7 @@ def _unpacked(entry: StudentUpload, sources: Sequence[str] = ()) -> Files:
     if sources:
         has_program = any(path in sources for path in at_the_top)
     else:
-        has_program = any(path in _PROJECT_FILES or _is_node(path) for path in at_the_top)
+        has_program = any(path in PROJECT_FILES or _is_node(path) for path in at_the_top)
     if not has_program:
         try:
             files = files_of(entry)
@@ -193,7 +185,7 @@ def _evidence(path: str, files: Files) -> _NodeEvidence:
 def _working_folder(files: Files, words: Sequence[str]) -> str:
     """The folder in which the commands run: where the source or script that they name is, or a project file."""
     named = [word for word in words if PROGRAM.search(word) or _HANDWRITTEN.search(word)]
-    for markers in (named[:1], _PROJECT_FILES):
+    for markers in (named[:1], PROJECT_FILES):
         folders = [
             path.removesuffix(marker) for marker in markers for path in files if f"/{path}".endswith(f"/{marker}")
         ]
@@ -227,7 +219,7 @@ def _contents(files: Files, command: Sequence[str], build: Sequence[str]) -> dic
 
     def rank(path: str) -> tuple[bool, bool, int, str]:
         """Files that the commands name come first, then sources and project files, each with the shallowest first."""
-        is_needed = PROGRAM.search(path) or _HANDWRITTEN.search(path) or path.endswith((".jar", *_PROJECT_FILES))
+        is_needed = PROGRAM.search(path) or _HANDWRITTEN.search(path) or path.endswith((".jar", *PROJECT_FILES))
         return path not in named, not is_needed, path.count("/"), path
 
     contents = {}

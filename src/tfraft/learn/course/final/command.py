@@ -214,6 +214,7 @@ class CommandProgram:
     ) -> None:
         self.is_inspected = False
         """Set by the debugger: ask for the node's variables, and print crash reports in full."""
+        self.after_build: Callable[[], None] = lambda: None
         self.answer_s = ANSWER_S
         self.last_event: dict[str, Any] = {}
         self._uses_new_processes = False
@@ -308,6 +309,7 @@ class CommandProgram:
         """Give a starting server an idle or new process. Its previous process becomes idle."""
         if self._build and not self._started:
             self._run_build()
+            self.after_build()
         while self._uses_new_processes and self._idle_processes:
             self._idle_processes.pop().close()
         if not self._idle_processes:
