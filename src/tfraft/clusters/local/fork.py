@@ -27,7 +27,9 @@ class Fork(MemoryCluster):
 
     def __init__(self, of: MemoryCluster, moment: ClusterMoment) -> None:
         seed = round(moment.at_s * 1000)
-        super().__init__(config=of._config, machine=of._machine, objects=of._objects, seed=seed, slow_motion=True)
+        super().__init__(
+            config=of._config, machine=of._machine.create, objects=of._objects, seed=seed, slow_motion=True
+        )
         self._kind = "fork"
         self._roster.prefix = of._roster.prefix
         self._moment = moment

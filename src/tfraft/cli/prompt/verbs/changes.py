@@ -28,12 +28,12 @@ async def changes(context: Context, args: list[str]) -> None:
         return
     prefix = args[0].removesuffix("*")
     position = WatchPosition(pattern_for(None, None, prefix), None, initial=False)
-    position.read(await cluster.client.query(position.poll(0), context.timeout_s))
+    position.read(await cluster.store_client.query(position.poll(0), context.timeout_s))
     end = position.revision
     recent = deque[KeyChange](maxlen=_MAX_ROWS)
     position.rewind()
     while position.revision < end:
-        recent += position.read(await cluster.client.query(position.poll(0), context.timeout_s))
+        recent += position.read(await cluster.store_client.query(position.poll(0), context.timeout_s))
     if recent:
         rows = [TableRow((change.revision, *_cells(change))) for change in recent]
         context.output.table(Table(("revision", "what", "key", "value"), rows, long="value"))
