@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from tests.clusters.local.test_own_machine_and_store import Tickets
 from tests.support.cluster_lab import QuickCluster, leader_of, others, run, until
 from tests.support.systems import TAKES_SECONDS
 from tests.tools.dashboard.browser import Browser
@@ -75,6 +76,40 @@ def test_command_is_executed_and_appears_in_the_log() -> None:
         assert 'SET a "two words"' in [entry["text"] for entry in entries]
 
     story(scenario)
+
+
+def test_command_may_be_a_line():
+    async def scenario(cluster, browser):
+        await browser.post("/v1/commands", {"command": 'HSET u name:"Ada L"'})
+        assert await cluster.hgetall("u") == {b"name": b"Ada L"}
+
+    story(scenario)
+
+
+def test_list_of_words_is_not_read_as_a_line():
+    async def scenario(cluster, browser):
+        await browser.post("/v1/commands", {"command": ["SET", "#k", '"v"']})
+        assert await cluster.get("#k") == b'"v"'
+
+    story(scenario)
+
+
+@pytest.mark.parametrize("line", ["DEL # old", "DEL" + " old" * 1024], ids=["ambiguous", "too long"])
+def test_unreadable_line_is_refused_with_the_type_that_the_page_knows(line):
+    async def scenario(cluster, browser):
+        answer = await browser.post("/v1/commands", {"command": line})
+        assert (answer.status, answer.document["type"]) == (400, "urn:tf-raft:the-line-cannot-be-read")
+
+    story(scenario)
+
+
+@pytest.mark.parametrize("path", ["/v1/commands", "/v1/nodes/n1:execute"])
+async def test_command_does_not_reach_an_own_state_machine(path):
+    cluster = MemoryCluster(1, machine=Tickets)
+    async with client_of(cluster) as browser:
+        answer = await browser.post(path, {"command": "SET a 1"})
+        assert "runs Tickets instead of the key-value store" in answer.document["detail"]
+        assert cluster.machine_of("n1").received == []
 
 
 async def text_at(browser, cluster, index):

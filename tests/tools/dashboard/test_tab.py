@@ -33,6 +33,25 @@ def test_first_visit_loads_less_than_20_mb(site, site_folder, address, ready):
     run(story(), limit_s=LIMIT_S)
 
 
+def test_site_reads_a_line_as_the_prompt_does(site):
+    answers = {
+        "ZADD tags 1 #raft": "(integer) 1",
+        'HSET u name:"Zoë L"': "(integer) 1",
+        "DEL tags #123 u": 'Type what you mean: DEL tags DEL tags "#123" u',
+        "EXISTS tags u": "(integer) 2",
+    }
+
+    async def story():
+        async with browsing(f"{site}/#cluster", "tab-lines", site=site) as page:
+            await expect(page.locator(".node[data-role=leader]")).to_have_count(1, timeout=START_MS)
+            for line, answer in answers.items():
+                await page.locator("#client textarea").fill(line)
+                await page.keyboard.press("Enter")
+                await expect(page.locator(".requests li", has_text=line)).to_contain_text(answer, timeout=ANSWER_MS)
+
+    run(story(), limit_s=LIMIT_S)
+
+
 @pytest.mark.parametrize("server", ["lessons_url", "site"])
 def test_cluster_in_a_tab_elects_a_new_leader(request, server):
     site = request.getfixturevalue(server)

@@ -10,12 +10,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tfraft.cli.prompt.tokens import AmbiguousLine, join, split, word_at_end
+from tfraft.clusters.lines.tokens import AmbiguousLine, join, split, word_at_end
 from tfraft.errors import CommandError
 from tfraft.support.terminal.escapes import quoted
 
 CASES = json.loads(Path(__file__).with_name("lines.json").read_text("utf-8"))
-"""The dashboard has to pass them, too: see `tests/tools/dashboard/page/words.test.js`."""
 TEXTS = st.text(max_size=8) | st.text("ab '\"\\[]{}#:,\n", max_size=8)
 
 
