@@ -72,10 +72,6 @@ async def write_fenced(client, election, lease):
             transaction.set("k", 1)
 
 
-async def release(client, election, lease):
-    await lease.release()
-
-
 async def resign(client, election, lease):
     await election.resign()
 
@@ -84,7 +80,7 @@ async def close(client, election, lease):
     await client.cluster.close()
 
 
-@pytest.mark.parametrize("act", [ask, read_the_time, wait, write_fenced, release, resign, close])
+@pytest.mark.parametrize("act", [ask, read_the_time, wait, write_fenced, resign, close])
 @pytest.mark.virtual_time
 async def test_block_ends_quietly_if_the_program_knows_of_the_end(act):
     async with new_client() as client:
@@ -121,5 +117,55 @@ def test_blocking_block_ends_quietly_if_the_program_knows_of_the_end(act):
         with client.lock("a", LONG_S) as lease:
             lose(lease)
             act(client, lease)
+
+    blocking(use)
+
+
+# --- Releasing ---
+
+
+@pytest.mark.virtual_time
+async def test_release_returns_true_for_a_lease_that_has_lasted():
+    async with new_client() as client, client.lock("a", TTL_S) as lease:
+        assert [await lease.release(), await lease.release()] == [True, True]
+
+
+@pytest.mark.parametrize("is_seen", [False, True])
+@pytest.mark.virtual_time
+async def test_release_returns_false_after_a_loss(is_seen):
+    async with new_client() as client:
+        lease = await client.lock("a", TTL_S).acquire()
+        lose(lease)
+        if is_seen:
+            await lease.lost()
+        assert [await lease.release(), await lease.release()] == [False, False]
+
+
+@pytest.mark.virtual_time
+async def test_release_returns_false_if_only_the_store_knows_of_the_loss(monkeypatch):
+    monkeypatch.setattr(lock_waits.LockWaits, "_begin", lambda *arguments: None)
+    async with new_client() as client:
+        lease = await client.lock("a", LONG_S).acquire()
+        await client.delete(KEY)
+        assert await lease.release() is False
+
+
+@pytest.mark.virtual_time
+async def test_block_raises_after_its_lost_lease_was_released():
+    async def lose_and_release(lease):
+        lose(lease)
+        await lease.release()
+
+    async with new_client() as client:
+        with pytest.raises(LeaseLost):
+            async with client.lock("a", TTL_S) as lease:
+                await lose_and_release(lease)
+
+
+def test_blocking_release_tells_a_lost_lease_from_one_that_has_lasted():
+    def use(client):
+        lost, kept = (client.lock(name, LONG_S).acquire() for name in "ab")
+        lose(lost)
+        assert [lost.release(), kept.release()] == [False, True]
 
     blocking(use)
