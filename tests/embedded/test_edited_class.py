@@ -4,7 +4,6 @@ import os
 import subprocess
 import sys
 from contextlib import contextmanager
-from zipfile import ZipFile
 
 import pytest
 
@@ -56,55 +55,66 @@ def test_a_node_does_not_replace_one_that_also_serves_another_class(nodes):
 
 
 CHILD = """
-import logging, sys
-sys.path.insert(0, sys.argv[1])
+import logging, multiprocessing, sys
+import uvicorn
 from edited import Edited
-logging.basicConfig(level="INFO")
-with Edited.node("n1", {"n1": sys.argv[2]}, data=sys.argv[3]):
-    pass
+
+def start(config=None):
+    logging.basicConfig(level="INFO")
+    with Edited.node("n1", {"n1": sys.argv[1]}, data=sys.argv[2]):
+        pass
+
+if options := sys.argv[3:]:  # Become the process that uvicorn starts.
+    config = uvicorn.Config("app:app", reload="reload" in options)
+    process = multiprocessing.get_context("spawn").Process(target=start, kwargs={"config": config})
+    multiprocessing.process._current_process = process
+    process.run()
+else:
+    start()
 """
-EDITED = "from tfraft import Replicated\nclass Edited(Replicated): pass"
-
-
-def log_of_child(nodes, folder, **variables):
-    """What a child process that imports its class from `folder` prints, while this process runs the node."""
-    words = [sys.executable, "-c", CHILD, folder, nodes.members(1)["n1"], nodes.site.data("n1")]
-    return subprocess.run(words, capture_output=True, text=True, env=os.environ | variables).stderr
-
-
-def outcome_of_child(nodes, folder, **variables):
-    log = log_of_child(nodes, folder, **variables)
-    if "SettingError: n1 runs in the parent process" in log:
-        return "raises"
-    assert "stands by" in log
-    return "warns" if "n1 runs in the parent process" in log else "stands by"
 
 
 @pytest.mark.parametrize(
-    ("edited", "variables", "outcome"),
+    ("variables", "options", "outcome"),
     [
-        pytest.param("", {"WERKZEUG_RUN_MAIN": "true"}, "raises", id="flask"),
-        pytest.param("", {"RUN_MAIN": "true"}, "raises", id="django"),
-        pytest.param("edited.py", {}, "raises", id="another reloader"),
-        pytest.param("helper.py", {}, "warns", id="another module"),
-        pytest.param("", {}, "stands by", id="worker of uvicorn.run"),
+        pytest.param({"WERKZEUG_RUN_MAIN": "true"}, [], "SettingError: n1 runs in the parent process", id="flask"),
+        pytest.param({"RUN_MAIN": "true"}, [], "SettingError: n1 runs in the parent process", id="django"),
+        pytest.param({}, ["reload"], "SettingError: n1 runs in the parent process", id="reloader of uvicorn"),
+        pytest.param({}, ["workers"], "stands by", id="worker of uvicorn"),
+        pytest.param({"RUN_MAIN": "true"}, ["workers"], "stands by", id="worker of a reloader's child"),
+        pytest.param({}, [], "stands by", id="another child"),
     ],
 )
-def test_a_child_raises_if_its_parent_would_run_old_methods(nodes, tmp_path, edited, variables, outcome):
+def test_only_the_child_of_a_reloader_raises_although_its_class_is_newer(nodes, tmp_path, variables, options, outcome):
     nodes.start(objects=[new_tally()])
-    locked_at_s = (nodes.site.data("n1") / LOCK_NAME).stat().st_mtime
-    for name, text in ("edited.py", f"import helper\n{EDITED}"), ("helper.py", ""):
-        (tmp_path / name).write_text(text)
-        edited_at_s = locked_at_s + (0.001 if name == edited else -1)
-        os.utime(tmp_path / name, (edited_at_s, edited_at_s))
-    assert outcome_of_child(nodes, tmp_path, **variables) == outcome
+    os.utime(nodes.site.data("n1") / LOCK_NAME, (1, 1))
+    (tmp_path / "edited.py").write_text("from tfraft import Replicated\nclass Edited(Replicated): pass")
+    words = [sys.executable, "-c", CHILD, nodes.members(1)["n1"], nodes.site.data("n1"), *options]
+    child = subprocess.run(words, capture_output=True, text=True, env=os.environ | variables, cwd=tmp_path)
+    assert outcome in child.stderr
 
 
-def test_the_worker_of_a_zip_app_stands_by(nodes, tmp_path):
-    with ZipFile(tmp_path / "app.pyz", "w") as app:
-        app.writestr("edited.py", EDITED)
+IMPORTING_CHILD = """
+import asyncio, multiprocessing, sys
+import uvicorn
+from tfraft import EmbeddedNode, Replicated
+
+class Edited(Replicated): pass
+
+process = multiprocessing.current_process()
+process.name = "SpawnProcess-1"
+with EmbeddedNode("n1", {"n1": sys.argv[1]}, data=sys.argv[2], objects=[Edited]) as node:
+    process._kwargs = {"config": uvicorn.Config("app:app", reload=True)}
+    node._thread._thread.join(60)
+    %s
+"""
+
+
+@pytest.mark.parametrize("call", ["node.connect()", "asyncio.run(node.aconnect())"])
+def test_calls_raise_if_the_reloader_shows_only_after_the_start(nodes, call):
     nodes.start(objects=[new_tally()])
-    assert outcome_of_child(nodes, tmp_path / "app.pyz") == "stands by"
+    words = [sys.executable, "-c", IMPORTING_CHILD % call, nodes.members(1)["n1"], nodes.site.data("n1")]
+    assert "SettingError: n1 runs in the parent process" in subprocess.run(words, capture_output=True, text=True).stderr
 
 
 @contextmanager
@@ -119,11 +129,11 @@ def locked_by_another_process(lock):
 
 
 @needs_linux("only Linux has containers")
-def test_a_holder_with_the_number_of_the_parent_in_another_container_is_no_reloader(nodes):
+def test_a_holder_with_the_number_of_the_parent_in_another_container_is_no_reloader(nodes, monkeypatch):
+    monkeypatch.setenv("RUN_MAIN", "true")
     lock = nodes.site.data("n1") / LOCK_NAME
     with locked_by_another_process(lock):
         lock.write_text(f"{os.getppid()}\n")
-        os.utime(lock, (1, 1))  # All files of the new container are newer.
         assert not nodes.start(objects=[new_tally()]).is_running
 
 
