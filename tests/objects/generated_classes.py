@@ -127,6 +127,8 @@ class Version:
         names |= {"Item": self.item, "types": {slot.identity: slot.annotation for slot in self.fields}}
         exec(source, names)  # noqa: S102
         if self.migrate:
+            for schema in range(2, self.schema):  # The data have one of these schemas, so its step must exist.
+                setattr(names["Shop"], f"migrate_to_{schema}", lambda shop, old: None)
             setattr(names["Shop"], f"migrate_to_{self.schema}", lambda shop, old: self.migrate(shop, old, self))
         return names["Shop"]
 
