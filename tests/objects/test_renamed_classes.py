@@ -41,8 +41,8 @@ def count_after_restart(hosts, cls, *others):
     return hosts.caller(cls).count.blocking()
 
 
-@pytest.mark.parametrize("fields", [FIELDS, FIELDS | {"new": int}, {"accounts": dict[str, int], "fee": int}])
-def test_a_class_without_data_is_refused_if_it_has_all_stored_fields_of_data_without_a_class(fields):
+@pytest.mark.parametrize("fields", [FIELDS, FIELDS | {"new": int}, {"accounts": dict[str, int]}, {"other": int}])
+def test_a_class_without_data_is_refused_beside_data_without_a_class(fields):
     with pytest.raises(TypeMismatch, match=r'name="Ledger".*name="Bank"'):
         count_after_restart(with_ledger(), class_named("Bank", fields))
 
@@ -50,17 +50,16 @@ def test_a_class_without_data_is_refused_if_it_has_all_stored_fields_of_data_wit
 def test_data_without_stored_shapes_count():
     hosts = with_ledger()
     registry.run(hosts.database, [b"HDEL", b"tf-raft:object:Ledger", b"$shapes"])
-    with pytest.raises(TypeMismatch, match="all stored fields of Ledger"):
+    with pytest.raises(TypeMismatch, match="data of Ledger without a loaded class"):
         count_after_restart(hosts, Bank)
 
 
-def test_a_field_that_was_removed_earlier_does_not_hide_a_rename():
+def test_the_refusal_names_each_object_without_a_class():
     hosts = with_ledger()
-    fields = {"accounts": dict[str, int]}
-    hosts.start(0, class_named("Ledger", fields))
-    hosts.pause()
-    with pytest.raises(TypeMismatch, match="all stored fields of Ledger"):
-        count_after_restart(hosts, class_named("Bank", fields))
+    hosts.start(0, till := class_named("Till", name="Till"))
+    hosts.caller(till).fill.blocking()
+    with pytest.raises(TypeMismatch, match=r'name="Ledger".* or .*name="Till"'):
+        count_after_restart(hosts, Bank)
 
 
 @pytest.mark.parametrize(("name", "count"), [("Ledger", 1), ("Bank", 0)])
@@ -70,10 +69,6 @@ def test_an_explicit_name_ends_the_refusal(name, count):
 
 def test_a_class_with_the_same_fields_is_new_if_the_other_class_is_loaded():
     assert count_after_restart(with_ledger(), Bank, Ledger) == 0
-
-
-def test_a_class_that_lacks_a_stored_field_is_new():
-    assert count_after_restart(with_ledger(), class_named("Bank", {"accounts": dict[str, int]})) == 0
 
 
 def test_a_class_that_has_data_is_not_refused():
@@ -95,7 +90,7 @@ def test_deleting_the_other_data_ends_the_refusal():
 def test_old_callers_are_served_during_the_deploy_of_a_refused_class(place):
     hosts = with_ledger(2)
     hosts.start(place, Bank)
-    with pytest.raises(TypeMismatch, match="all stored fields of Ledger"):
+    with pytest.raises(TypeMismatch, match="data of Ledger without a loaded class"):
         hosts.caller(Bank).fill.blocking()
     assert hosts.caller(Ledger).count.blocking() == 1
 

@@ -62,11 +62,11 @@ def stored_objects(client: Client) -> list[str]:
 
 
 def copy_outlines(client: Client) -> Database:
-    """The main hash of each object, and the keys of its other hashes without their entries."""
+    """The main hash of each object, which has its schema, without the other hashes."""
     database = Database()
     for key in client.scan_iter(PREFIX + b"*", BATCH_ENTRIES, "hash"):
-        is_main_hash = b":" not in key.removeprefix(PREFIX)
-        database.put(key, (_read_hash(client, key) or b"") if is_main_hash else b"")
+        if b":" not in key.removeprefix(PREFIX):
+            database.put(key, _read_hash(client, key) or b"")
     return database
 
 
