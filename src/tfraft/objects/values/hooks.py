@@ -10,7 +10,7 @@ it another start in the past.
 """
 
 from collections import deque
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from contextlib import contextmanager
 from traceback import walk_tb
 from typing import Any
@@ -89,7 +89,7 @@ def _rule_of(error: object) -> Hashable:
 
 def _repr_if_scalar(value: Any) -> str:
     """The `repr` of a refused value. Empty for a record or a collection, which may have changed in unrelated parts."""
-    return "" if isinstance(value, list | dict | set | tuple) or kind_of(value.__class__) else repr(value)
+    return "" if isinstance(value, list | Mapping | set | tuple) or kind_of(value.__class__) else repr(value)
 
 
 class Originals:

@@ -142,7 +142,7 @@ def _maker_of(cls: type, item: Any) -> Callable[[Any], Any]:
     if cls in (tuple, frozenset, deque, OrderedDict):
         return cls
     if issubclass(cls, Mapping):
-        return dict
+        return cls if cls.__module__ == "builtins" else dict  # The other built-in mapping is frozendict.
     return set if issubclass(cls, Set) else list
 
 
