@@ -14,7 +14,8 @@ type Tags = MutableSet[str]
 type Row[T] = list[T]
 type Tree = dict[str, Tree]
 type Json = int | list[Json]
-type Itself = Itself | None
+type Itself = Itself
+type Optional = Optional | None
 
 
 @pytest.mark.parametrize(("alias", "empty"), [(Stock, {}), (Tags, set()), (Row[int], [])])
@@ -28,7 +29,7 @@ def test_an_alias_of_a_dict_is_stored_as_one_value():
     assert one.run("HGET", "tf-raft:object:Holder", "x") == b'$11\r\n{"nails":5}\r\n'
 
 
-@pytest.mark.parametrize("alias", [Tree, Json, Itself, dict[str, Json]])
+@pytest.mark.parametrize("alias", [Tree, Json, Itself, Optional, dict[str, Json]])
 @pytest.mark.parametrize("declare", [lambda alias: Holder({"x": alias}), echoing])
 def test_an_alias_that_contains_itself_is_refused(alias, declare):
     with pytest.raises(SettingError, match=r"an alias contains itself\. Use a record"):

@@ -21,6 +21,7 @@ from typing import (
 )
 
 _QUALIFIERS: Final = (Annotated, Final, Required, NotRequired)
+_MAX_LAYERS: Final = 1000
 
 
 def class_of(annotation: Any) -> Any:
@@ -44,9 +45,11 @@ def is_union(annotation: Any) -> bool:
 
 
 def unwrap_type(annotation: Any) -> tuple[Any, list[Any]]:
-    """The type behind aliases, `NewType` and `Annotated`, and the metadata of the `Annotated` layers."""
+    """The type behind aliases, `NewType` and `Annotated`, and the metadata of the `Annotated` layers.
+
+    Raises RecursionError for an alias of itself."""
     metadata: list[Any] = []
-    while True:
+    for _ in range(_MAX_LAYERS):
         cls = class_of(annotation)
         if get_origin(annotation) in _QUALIFIERS:
             annotation, *more = get_args(annotation)
@@ -59,6 +62,7 @@ def unwrap_type(annotation: Any) -> tuple[Any, list[Any]]:
             annotation = annotation.__supertype__
         else:
             return annotation, metadata
+    raise RecursionError("an alias stands for itself")
 
 
 def members_of(annotation: Any) -> list[Any]:
