@@ -4,7 +4,7 @@
 * While there is one, every request at a healthy server gets its real answer within `PROMPT_S`. That includes requests
   from before the election, and clients that wait for something that has happened.
 * An unhealthy server ends such a wait within `END_WAIT_WITHIN_S`, with or without an error, unless it is paused.
-* It also ends any other request within that time, since redis-py would then send it again.
+* It is never silent for that long after any other request, since redis-py would then send it again.
 """
 
 from dataclasses import dataclass
@@ -39,6 +39,8 @@ class Awaited:
     begins_at: float
     wait_s: float
     is_released: bool = False
+    replied_at: float = -inf
+    """When the latest reply to a part of this pipeline has arrived."""
 
     def release(self, now: float) -> None:
         """Record that the event for which the request blocks has happened."""
@@ -162,4 +164,4 @@ class ServiceChecker:
         host = awaited.host
         if awaited.wait_s or host is None or host.paused or self._is_healthy(awaited):
             return False
-        return self._loop.now > max(awaited.sent_at, host.awake_since) + END_WAIT_WITHIN_S
+        return self._loop.now > max(awaited.sent_at, awaited.replied_at, host.awake_since) + END_WAIT_WITHIN_S
