@@ -56,3 +56,6 @@ class RefusingClient(ClusterClient):
 
     def clean_up(self, command: object, after: object = None) -> None:
         """Nothing has been sent, so there is nothing to undo."""
+
+    def apply_in_background(self, command: object, timeout_s: float) -> None:
+        """A lock calls this to leave its queue, which it has never entered."""
