@@ -83,12 +83,12 @@ def test_dates_in_a_batch_and_in_a_transaction_are_converted():
 @pytest.mark.lua
 @pytest.mark.parametrize(
     ("read", "date", "expected"),
-    [("'GET', 'k'", 26, 28), ("'TIME'", 26, 26), ("'EXPIRETIME', 'k'", 26, 26), ("'TIME'", 14, 22)],
+    [("'GET', 'k'", 26, 28), ("'TIME'", 26, 26), ("'EXPIRETIME', 'k'", 26, 26), ("'TIME'", 14, 22), ("'TIME'", 24, 27)],
 )
-def test_date_of_a_script_that_has_read_log_time_is_converted_only_if_it_has_passed(read, date, expected):
+def test_date_of_a_script_that_has_read_log_time_is_converted_if_it_has_passed_or_is_an_argument(read, date, expected):
     runner = ScriptRunner(ScriptLimits(10, 1 << 24, 1 << 20), clock=lambda: 0)
     runner.time_ahead = AHEAD
     database = Store().draft(AHEAD.log_ms).first_database
     script = f"redis.call({read}) redis.call('SET', 'k', 1, 'EXAT', {date})"
-    runner.run(database, [b"EVAL", script.encode(), b"0"])
+    runner.run(database, [b"EVAL", script.encode(), b"0", b"24"])
     assert registry.run(database, [b"EXPIRETIME", b"k"]) == b":%d\r\n" % expected
