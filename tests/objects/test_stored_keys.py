@@ -43,7 +43,7 @@ def test_repeated_key_returns_a_result_with_a_renamed_attribute():
 def test_repeated_key_returns_a_result_that_was_stored_by_alias():
     method = type_of(Bank).methods["aliased"]
     outcome = once.encode_outcome(method, b"{}", b'{"creditLimit":500}')
-    assert once.earlier_result(method, b"k", outcome, b"{}") == b'{"creditLimit":500}'
+    assert once.earlier_result(method, b"k", outcome, b"{}", database={}) == b'{"creditLimit":500}'
 
 
 @pytest.mark.parametrize(

@@ -56,6 +56,11 @@ def is_field_info(default: object) -> bool:
     return type(default).__name__ == "FieldInfo" and type(default).__module__.startswith("pydantic")
 
 
+def is_encoding(metadata: object) -> bool:
+    """Whether this is the metadata of a type such as `Base64Bytes`, whose JSON is not that of its plain type."""
+    return type(metadata).__name__ in ("EncodedBytes", "EncodedStr")
+
+
 def check_pydantic(cls: type) -> None:
     """Raises TypeError if this is a model of a version that is not supported."""
     modules = {base.__module__ for base in cls.__mro__ if base.__name__ == "BaseModel"}
@@ -107,6 +112,18 @@ class Model(RecordKind):
             markers = [item for item in field.metadata if isinstance(item, StoredAs | NotRenamedFrom)]
             types[name] = Annotated[field.annotation, *markers] if markers else field.annotation
         return types
+
+    @property
+    def encodings(self) -> dict[str, object]:
+        """The fields that have an encoding as a whole (see `is_encoding`), which `types` leaves out."""
+        fields = self.cls.model_fields.items()
+        return {name: item for name, field in fields for item in field.metadata if is_encoding(item)}
+
+    @property
+    def bytes_kind(self) -> str:
+        """Names the way in which the model writes bytes. By default that is text, and not Base64 as with msgspec."""
+        encoding = self.cls.model_config.get("val_json_bytes", "utf8")
+        return "bytes in a model" if encoding == "utf8" else f"bytes in a model, as {encoding}"
 
     @property
     def may_derive(self) -> bool:
