@@ -70,3 +70,24 @@ def test_write_is_answered_before_redis_py_gives_up(cut, role, are_others_writin
 def test_writes_at_a_follower_succeed_when_the_leader_vanishes():
     results = writes_during("leader is isolated", "follower", are_others_writing=False)
     assert {status for _, status in results} == {AnswerStatus.OK}
+
+
+@pytest.mark.parametrize("recovers_after_s", [7, pytest.param(9, marks=pytest.mark.slow)])
+def test_write_behind_a_congested_link_is_answered_before_redis_py_gives_up(recovers_after_s):
+    async def congest(nodes, link):
+        for step in range(recovers_after_s * 10):
+            nodes.delays_s[link] = min(step * 0.06, 3.4)
+            await asyncio.sleep(0.1)
+        nodes.delays_s.clear()
+
+    async def scenario():
+        async with three_gateways(leader_wait_s(SERVER.election_timeout_s), ANSWER_WAIT_S, SERVER) as nodes:
+            leader = await nodes.leader()
+            me = min(nodes.nodes.keys() - {leader})
+            clients = [keep_writing(nodes.gateways[me], pause_s, 10) for pause_s in (0.1, 0.4, 0.9, 2.3)]
+            others = keep_writing(nodes.gateways[leader], 0.3, 14)
+            *results, _, _ = await asyncio.gather(*clients, others, congest(nodes, (leader, me)))
+            return max(seconds for result in results for seconds, _ in result)
+
+    longest_s = run_virtually(scenario(), limit_s=100)
+    assert longest_s <= Redis().get_connection_kwargs()["socket_timeout"] - MARGIN_S
