@@ -14,7 +14,7 @@ from website.excerpts import EXCERPTS, lessons
 from website.from_cli import commands
 from website.from_openapi import http_api
 from website.from_python import public_names
-from website.tables import bugs, faults, metrics, redis_commands, settings
+from website.tables import bugs, faults, metrics, redis_commands, scene_verbs, settings
 
 ROOT: Final = Path(__file__).parents[1]
 MARK: Final = "<!-- `make reference` writes the rest of this page from the code. -->"
@@ -28,6 +28,7 @@ GENERATED: Final[dict[str, Callable[[], Iterator[str]]]] = {
     "docs/reference/metrics.md": metrics,
     "docs/reference/museum.md": bugs,
     "docs/reference/python.md": public_names,
+    "docs/reference/scenes.md": scene_verbs,
     "docs/reference/settings.md": settings,
 }
 

@@ -1,4 +1,4 @@
-"""The tables of the reference: commands, settings, metrics, faults, and the bugs of the museum."""
+"""The tables of the reference: commands, settings, metrics, faults, verbs of scenes, and the bugs of the museum."""
 
 import json
 from collections.abc import Iterator
@@ -13,6 +13,7 @@ from tfraft.resp.commands.registry import CONNECTION_COMMANDS
 from tfraft.server.config.settings import SETTINGS
 from tfraft.store.command import Command, Group
 from tfraft.store.registry import COMMANDS
+from tfraft.testing.scenes.scene import GROUPS as VERB_GROUPS
 from tfraft.tools.dashboard.metrics import METRICS, PREFIX
 
 HEADINGS: Final[dict[Group, str]] = {
@@ -80,6 +81,15 @@ def faults() -> Iterator[str]:
 
     yield from ("| fault | what happens |", "|---|---|")
     yield from (f"| `{name}` | {fault.what} |" for name, fault in FAULTS.items())
+
+
+def scene_verbs() -> Iterator[str]:
+    """The verbs of scenes by group."""
+    yield from ("## Verbs", "")
+    for group in VERB_GROUPS:
+        yield from (f"### {group.title}", "", "| line | effect |", "|---|---|")
+        yield from (row(f"`{verb.usage}`", verb.meaning) for verb in group.verbs.values())
+        yield ""
 
 
 def bugs() -> Iterator[str]:

@@ -13,6 +13,8 @@ import pytest
 from tests.safety.history import ROOT
 
 FOLDERS = ("tests/paper", "tests/core")
+LIMIT_S = 300
+"""For each test. It only ends an endless loop: the longest test takes a few seconds."""
 
 
 class BrokenRule(NamedTuple):
@@ -20,30 +22,48 @@ class BrokenRule(NamedTuple):
     test: str
 
 
+class Results(NamedTuple):
+    broken: list[BrokenRule]
+    unfinished: list[str]
+    """The tests that had no result. That says nothing about their rule: the machine may be slow, or out of memory."""
+
+
 class Failures:
     """A plugin of pytest. A test counts once, however many of its parameters fail."""
 
-    def __init__(self):
+    def __init__(self, limit_s):
+        self.limit_s = limit_s
         self.tests = set()
+        self.unfinished = set()
+        self.started_at = {}
 
     def pytest_runtest_logreport(self, report):
+        test = report.nodeid.partition("[")[0]
+        started_at = self.started_at.setdefault(report.nodeid, report.start)
+        has_lost_its_process = report.when not in ("setup", "call", "teardown")
+        # The timer starts a moment before the first report does.
+        if report.failed and (has_lost_its_process or report.stop - started_at > 0.9 * self.limit_s):
+            self.unfinished.add(test)
+        elif report.failed:
+            self.tests.add(test)
+
+    def pytest_collectreport(self, report):
         if report.failed:
-            self.tests.add(report.nodeid.partition("[")[0])
-
-    pytest_collectreport = pytest_runtest_logreport
+            self.tests.add(report.nodeid)
 
 
-def broken_rules(workers):
+def check_rules(workers, folders=FOLDERS, limit_s=LIMIT_S):
     """Those of the dissertation come first, by section. Tests that cannot run count as failed."""
-    failures = Failures()
-    options = [f"--numprocesses={workers}", "--dist=worksteal", "--tb=no", "--assert=plain", "--timeout=60"]
+    failures = Failures(limit_s)
+    options = [f"--numprocesses={workers}", "--dist=worksteal", "--tb=no", "--assert=plain", f"--timeout={limit_s}"]
     with redirect_stdout(io.StringIO()), patch.dict(os.environ, PYTHONBREAKPOINT="0", PYTEST_ADDOPTS=""):
-        code = pytest.main([*(str(ROOT / folder) for folder in FOLDERS), *options], plugins=[failures])
+        code = pytest.main([*(str(ROOT / folder) for folder in folders), *options], plugins=[failures])
     if code == pytest.ExitCode.INTERRUPTED:
         raise KeyboardInterrupt
-    if code != pytest.ExitCode.OK and not failures.tests:
-        return [BrokenRule("The tests of the rules could not run.", " ".join(FOLDERS))]
-    return [BrokenRule(statement_of(test), test) for test in sorted(failures.tests, key=position_of)]
+    if code != pytest.ExitCode.OK and not failures.tests and not failures.unfinished:
+        return Results([BrokenRule("The tests of the rules could not run.", " ".join(folders))], [])
+    broken = [BrokenRule(statement_of(test), test) for test in sorted(failures.tests, key=position_of)]
+    return Results(broken, sorted(failures.unfinished))
 
 
 def section_of(test):

@@ -7,6 +7,7 @@ import pytest
 
 from tests.safety.museum import CORE_BUGS, FILE, SIMULATOR_SEEDS, broken_rule_of, harm_of
 from tests.support.project import ROOT
+from tfraft.learn.scenes import scene_of_bug
 
 pytestmark = pytest.mark.slow
 
@@ -36,6 +37,10 @@ def test_five_seeds_of_the_simulator_find_the_bug(name):
 def test_page_has_the_numbers_of_bugs():
     numbers = re.search(r"Of the (\d+) bugs.*?harm for (\d+).*?find (\d+) more", PAGE, re.DOTALL).groups()
     assert list(map(int, numbers)) == [len(RESULTS), len(found_by("make safety")), len(found_by("simulate"))]
+
+
+def test_page_has_the_number_of_scenes():
+    assert f"plays {sum(map(bool, map(scene_of_bug, CORE_BUGS)))} of the {len(CORE_BUGS)}" in PAGE
 
 
 def test_page_explains_each_bug_that_is_not_found():

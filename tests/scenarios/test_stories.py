@@ -1,4 +1,4 @@
-"""The stories of the dashboard are generated from the transcripts in this folder."""
+"""The stories of the dashboard are generated from the scenes."""
 
 import json
 import re
@@ -22,7 +22,7 @@ def assert_written(path: Path, text: str, rewrite: bool) -> None:
 
 
 @pytest.mark.parametrize("name", STORIES)
-def test_each_story_is_the_trace_of_its_transcript(name: str, rewrite: bool) -> None:
+def test_each_story_is_the_trace_of_its_scene(name: str, rewrite: bool) -> None:
     assert_written(FOLDER / f"{name}.jsonl", "".join(f"{line}\n" for line in trace_of(name)), rewrite)
 
 
