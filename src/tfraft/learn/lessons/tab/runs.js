@@ -26,10 +26,12 @@ export const isRun = (path) => RUN.test(path);
 
 /** The trace of a run as a response. It has status 404 if there is no such run, and 500 if Python failed. @param {string} path */
 export async function runOf(path) {
-  const isRecorded = (await bugs())[/^bugs\/(.*)\.jsonl$/.exec(path)?.[1] ?? ""]?.isRecorded;
-  const response = await (isRecorded ? load(new URL(`../${path}`, import.meta.url)) : compute(path));
-  endFirst();
-  return response;
+  try {
+    const isRecorded = (await bugs())[/^bugs\/(.*)\.jsonl$/.exec(path)?.[1] ?? ""]?.isRecorded;
+    return await (isRecorded ? load(new URL(`../${path}`, import.meta.url)) : compute(path));
+  } finally {
+    endFirst();
+  }
 }
 
 /** @typedef {Record<string, {title: string, html: string, isRecorded: boolean} | undefined>} Bugs */

@@ -35,6 +35,7 @@ const NOTHING_READ =
   "The browser could read nothing from this file. A trace of over 500 MB is too large for it. " +
   "To play the first 50 MB, run these commands with the name of your trace in place of FILE " +
   "(on Windows, in Git Bash):";
+const NOT_LOADED = "Check your connection, and reload this page.";
 const PLAY_BEGINNING = "head -c 50000000 FILE > first-50-MB.trace\ntf-raft replay first-50-MB.trace";
 
 class App {
@@ -56,6 +57,10 @@ class App {
   linked = null;
   page = new Page({ refresh: () => void this.poller?.refresh(), save: () => this.save(), goLive: () => this.goLive() });
   #before = performance.now();
+  /** The link whose run is loading. Whatever the reader asks for meanwhile takes its place. @type {Link | null} */
+  #loading = null;
+  /** The address that the page has dealt with. If the address has another link, its run has yet to open. */
+  #knownHash = "";
 
   /** Follow the cluster that serves this page, as far as the user's role permits. */
   async follow() {
@@ -105,6 +110,7 @@ class App {
    * @param {Link | null} [link]  The address then links to it.
    */
   open(text, link = null) {
+    this.#endLoading();
     try {
       this.opened = new RecordedSession(text);
       this.linked = link;
@@ -130,19 +136,40 @@ class App {
 
   /** Open the run of a link at its position. @param {Link} link */
   async openLink(link) {
-    const response = await fetch(addressOf(fileOf(link)));
-    if (!response.ok) return this.page.runner.showDialog(...(await whyNot(link, response)));
-    this.open(await response.text(), link);
+    this.#loading = link;
+    const download = await downloadRun(link).catch(() => null);
+    if (this.#loading !== link) return;
+    if (!download) return this.page.runner.showDialog("The run did not load", NOT_LOADED);
+    if (!download.response.ok) {
+      this.#endLoading();
+      return this.page.runner.showDialog(...whyNot(link, download));
+    }
+    this.open(download.text, link);
     if (link.at === null || !this.opened) return;
     this.opened.player.seek(link.at, this.opened.history);
     this.opened.player.playing = false;
   }
 
+  #endLoading() {
+    this.#loading = null;
+    this.#knownHash = location.hash;
+  }
+
+  /** Open the run that the address links to, if any. */
+  async followAddress() {
+    const link = linkIn(location.hash);
+    if (link) await this.openLink(link);
+    else this.#endLoading();
+  }
+
   /** Update the address, so that it links to the run that is open, at its current position. */
   link() {
+    // Erasing a link whose run is still loading would open the introduction in its place.
+    if (linkIn(location.hash) && location.hash !== this.#knownHash) return;
     const hash = this.opened && this.linked ? hashOf({ ...this.linked, at: this.opened.player.at }) : "";
     if (hash === location.hash || !(hash || linkIn(location.hash))) return;
     history.replaceState(null, "", hash || location.pathname + location.search);
+    this.#knownHash = location.hash;
   }
 
   /** Return from a trace, or from the past, to the current state of the cluster. */
@@ -182,18 +209,24 @@ class App {
   }
 }
 
+/** The response for a run, and its text. Throws if the connection fails. @param {Link} link */
+async function downloadRun(link) {
+  const response = await fetch(addressOf(fileOf(link)));
+  return { response, text: await response.text() };
+}
+
 /**
  * Why a run cannot be opened: a title, a text, and a command that shows it.
  *
  * @param {Link} link
- * @param {Response} response
- * @returns {Promise<[string, string, string?]>}
+ * @param {{response: Response, text: string}} download
+ * @returns {[string, string, string?]}
  */
-async function whyNot({ kind, name, minutes }, response) {
+function whyNot({ kind, name, minutes }, { response, text: reason }) {
   if (kind === "story") return ["There is no such story", `The link asks for "${name}".`];
   // The page without a server computes runs, and says what is wrong.
   if (response.headers.get("Content-Type")?.startsWith("text/plain"))
-    return [response.status === 404 ? "There is no such run" : "The run failed", await response.text()];
+    return [response.status === 404 ? "There is no such run" : "The run failed", reason];
   const run =
     kind === "bug" ? `museum run ${name} --script` : `simulate --seed ${name} --minutes ${minutes || DEFAULT_MINUTES}`;
   const text = "This page has no simulator. These commands show the run from a terminal:";
@@ -215,10 +248,7 @@ prepareStories(
 );
 requestAnimationFrame((now) => app.frame(now));
 setInterval(() => app.link(), LINK_EVERY_MS);
-addEventListener("hashchange", () => {
-  const link = linkIn(location.hash);
-  if (link) void app.openLink(link);
-});
+addEventListener("hashchange", () => void app.followAddress());
 void start();
 
 async function start() {
@@ -227,8 +257,11 @@ async function start() {
   /** A story that plays until the cluster answers, if that takes some time. */
   const meanwhile = contentOf("tfraft-meanwhile");
   if (linked) await app.openLink(linked);
-  else if (meanwhile) app.open((await storyOf(meanwhile)) ?? "");
-  const waiting = linked ? null : app.opened;
+  else if (meanwhile) {
+    const story = await storyOf(meanwhile);
+    if (!linkIn(location.hash)) app.open(story ?? ""); // The reader may have followed a link by now.
+  }
+  const waiting = linked || app.linked ? null : app.opened;
   if (waiting) waiting.player.playing = true;
   if (contentOf("tfraft-mode") === "live") {
     await app.follow();
