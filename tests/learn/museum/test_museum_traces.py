@@ -31,6 +31,17 @@ def test_leader_step_lists_only_votes_that_it_received(name: str) -> None:
             assert {(voter, leader) for voter in named if voter != leader} <= votes
 
 
+def test_each_half_of_an_even_cluster_elects_a_leader():
+    steps = steps_of("half-of-an-even-number-is-a-quorum")
+    assert [step["node"] for step in steps if step["action"] == "BecomeLeader"] == ["s1", "s3"]
+
+
+@pytest.mark.ci
+def test_servers_with_equal_timeouts_all_become_candidates():
+    steps = steps_of("election-timeouts-are-all-alike")
+    assert [step["node"] for step in steps if step["action"] == "Timeout"][:3] == ["s1", "s2", "s3"]
+
+
 def test_partition_is_in_the_trace_before_the_sentence_about_it():
     steps = steps_of("any-log-is-good-enough")
     found = next(row for row, step in enumerate(steps) if step["action"] == "Tell" and "partitioned" in step["text"])

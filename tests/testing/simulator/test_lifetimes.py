@@ -40,7 +40,10 @@ def test_session_lives_while_it_is_used_within_its_timeout():
 
 @pytest.mark.parametrize(
     ("time_ms", "outcome", "facts"),
-    [(100, EXPIRED, "at 100 the session 7 is gone"), (101, DONE, "at 101 the session 7 is still there")],
+    [
+        (100, EXPIRED, "session 7 should still be open, but its request is refused"),
+        (101, DONE, "session 7 has ended, but its request is accepted"),
+    ],
 )
 def test_session_that_ends_too_early_or_too_late_is_reported(time_ms, outcome, facts):
     assert use(opened(7), 7, time_ms, outcome) == facts

@@ -6,6 +6,7 @@ import pytest
 from playwright.async_api import expect
 
 from tests.tools.dashboard.chromium import browsing, run
+from tests.tools.dashboard.test_site import of_the_built_site
 from tests.tools.dashboard.test_tab import LIMIT_S, START_MS
 from tfraft.learn.lessons.runs import trace_of
 from tfraft.learn.museum.registry import EXHIBITS
@@ -37,6 +38,26 @@ def test_tab_computes_the_same_runs_as_a_terminal_and_plays_them_from_a_link(sit
                 for path in (f"bugs/{BUG}.jsonl", f"seeds/{SEED}.jsonl?minutes={MINUTES}")
             ]
             assert traces == [of_bug.getvalue(), of_seed.getvalue()]
+
+    run(story(), limit_s=LIMIT_S)
+
+
+@of_the_built_site
+@pytest.mark.parametrize(
+    ("name", "caption", "leaders"),
+    [
+        ("half-of-an-even-number-is-a-quorum", "s1 and s3 send as leaders of term 1. This breaks", 2),
+        ("a-restored-backup-talks-to-the-old-members", "would drop committed entries up to 4. This breaks", 1),
+    ],
+)
+def test_run_of_a_card_ends_with_what_the_card_says(site, name, caption, leaders):
+    async def story():
+        async with browsing(f"{site}/museum/", f"card-{name}", site=site) as page:
+            await page.locator(f"#{name} h3 a").click()
+            await expect(page.locator("#guide")).to_contain_text("The run stops when", timeout=START_MS)
+            await page.get_by_label("Position in the history").fill("1")
+            await expect(page.locator("#caption")).to_contain_text(caption)
+            await expect(page.locator(".node[data-role=leader]")).to_have_count(leaders)
 
     run(story(), limit_s=LIMIT_S)
 

@@ -4,20 +4,23 @@ from collections.abc import Iterable
 
 
 class Violation(AssertionError):
-    """`rule` is the name of the broken rule, and `facts` describes the contradiction."""
+    """`rule` is the name of the broken rule, and `facts` describes the contradiction.
 
-    def __init__(self, rule: str, facts: str) -> None:
+    `caption` says the same for the readers of a trace, if the facts have details that only a programmer needs."""
+
+    def __init__(self, rule: str, facts: str, caption: str = "") -> None:
         super().__init__(f"{rule}: {facts}")
         self.rule = rule
         self.facts = facts
+        self.caption = caption or facts
 
     @property
     def verdict(self) -> str:
         """The sentence that follows the facts in reports. A rule's name alone would read as if the rule had held."""
         return f'This breaks the rule "{self.rule}".'
 
-    def __reduce__(self) -> tuple[type[Violation], tuple[str, str]]:
-        return Violation, (self.rule, self.facts)
+    def __reduce__(self) -> tuple[type[Violation], tuple[str, str, str]]:
+        return Violation, (self.rule, self.facts, self.caption)
 
 
 def join_ids(servers: Iterable[str]) -> str:

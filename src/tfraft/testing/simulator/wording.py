@@ -62,9 +62,14 @@ def configuration_in_words(index: int, configuration: Configuration) -> str:
     )
 
 
+def reason_of(error: Exception) -> str:
+    """The text of an exception."""
+    return str(error).strip() or "an exception"
+
+
 def error_in_words(error: Exception) -> str:
     """The text of an exception, and then its class and place."""
-    return f"{str(error).strip() or 'an exception'} ({type(error).__name__} at {place_of(error)})"
+    return f"{reason_of(error)} ({type(error).__name__} at {place_of(error)})"
 
 
 def snapshot_in_words(snapshot: Snapshot | None) -> str:
