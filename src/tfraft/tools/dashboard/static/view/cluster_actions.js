@@ -8,7 +8,7 @@
 import { isFaulty, majority } from "../model/quorum.js";
 import { leaderOf } from "../model/world.js";
 import { faultActions } from "../server/actions.js";
-import { arrange, change, make } from "./dom.js";
+import { arrange, change, make, singleClick } from "./dom.js";
 import { quorumStateOf } from "./scene.js";
 
 const LEADER_FAULTS = ["kill", "partition"];
@@ -31,16 +31,17 @@ export class ClusterActionView {
       "button",
       {
         type: "button",
-        click: () =>
-          void runner.run(
+        click: singleClick(() =>
+          runner.run(
             ["POST", "v1/network:heal", {}],
             "Heal",
             "All nodes reach each other again, without delays and losses, and no disk is slow.",
           ),
+        ),
       },
       "Heal the network",
     );
-    this.add = make("button", { type: "button", class: "add", click: () => this.#add() }, "Add a node");
+    this.add = make("button", { type: "button", class: "add", click: singleClick(() => this.#add()) }, "Add a node");
     this.hint = make("p", { class: "hint" }, "Click a node for details, or draw a line to cut the network.");
     place.prepend(make("div", { class: "buttons" }, this.#faults, this.heal, this.add), this.hint);
   }
@@ -95,7 +96,7 @@ export class ClusterActionView {
       this.#faults,
       this.#actions,
       ([label]) => label,
-      ([label]) => make("button", { type: "button", click: () => this.#run(label) }, label),
+      ([label]) => make("button", { type: "button", click: singleClick(() => this.#run(label)) }, label),
       (button, [, action]) => {
         change(button, "disabled", !action);
         change(button, "title", action?.consequence.text ?? "There is no leader now.");

@@ -42,6 +42,14 @@ function filled(element, attributes, children) {
 }
 
 /**
+ * A click listener that ignores the second click of a double click. For a button that changes the cluster, that click
+ * would repeat the change, or press the button that has taken its place, such as Start after Kill.
+ *
+ * @param {() => unknown} act
+ */
+export const singleClick = (act) => (/** @type {MouseEvent} */ event) => void (event.detail > 1 || act());
+
+/**
  * Set an attribute, or remove it if the value is null, undefined or false.
  *
  * @param {Element} element

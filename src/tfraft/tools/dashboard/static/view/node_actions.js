@@ -6,7 +6,7 @@
 
 import { leaderOf } from "../model/world.js";
 import { adminActions, faultActions } from "../server/actions.js";
-import { arrange, change, make, write } from "./dom.js";
+import { arrange, change, make, singleClick, write } from "./dom.js";
 import { quorumStateOf } from "./scene.js";
 
 /** A button for each action, with its effect. Actions that would lose the quorum must be unlocked first. */
@@ -64,8 +64,10 @@ export class NodeActionView {
       this.#buttons,
       this.#actions,
       ({ name }) => name,
-      ({ name }) =>
-        make("button", { type: "button", "data-verb": name, click: () => this.#run(name) }, make("b"), make("span")),
+      ({ name }) => {
+        const click = singleClick(() => this.#run(name));
+        return make("button", { type: "button", "data-verb": name, click }, make("b"), make("span"));
+      },
       (button, { label, consequence: { brief, text, loses } }) => {
         change(button, "disabled", loses && !this.#allowQuorumLoss.checked);
         change(button, "title", text);

@@ -7,7 +7,7 @@
 import { nextRate } from "../model/player.js";
 import { addressOf, ask } from "../server/api.js";
 import { formatNumber } from "../text/format.js";
-import { change, draw, make, write } from "./dom.js";
+import { change, draw, make, singleClick, write } from "./dom.js";
 
 const FIXED = "The past can be played slower. To slow down the present, run `tf-raft start memory` in a terminal.";
 
@@ -57,7 +57,7 @@ export class PlaybackView {
         class: "fork",
         "aria-label": "Fork here",
         title: "Continue from here in another cluster",
-        click: () => void this.#fork(),
+        click: singleClick(() => this.#fork()),
       },
       icon("fork"),
       make("span", {}, "fork here"),
