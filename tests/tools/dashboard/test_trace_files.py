@@ -10,6 +10,7 @@ from playwright.async_api import expect
 from tests.support.systems import needs_unix
 from tests.tools.dashboard.chromium import browsing, run
 from tests.tools.dashboard.test_learning import LIMIT_S, STORIES
+from tests.tools.dashboard.test_page import dashboard
 from tests.tools.dashboard.test_proxy import unused_address
 from tfraft.tools.dashboard.page_server import TracePageServer
 
@@ -17,6 +18,11 @@ pytestmark = [pytest.mark.slow, pytest.mark.process]
 
 STORY = STORIES / "first_election.jsonl"
 FIRST_CAPTION = "three servers start"
+DROP = """(text) => {
+    const dataTransfer = new DataTransfer();
+    dataTransfer.items.add(new File([text], "story.trace"));
+    document.dispatchEvent(new DragEvent("drop", { dataTransfer }));
+}"""
 
 
 @pytest.fixture
@@ -90,5 +96,19 @@ def test_file_chooser_offers_the_traces_of_the_manual():
             await page.get_by_role("button", name="Stories").click()
             accepted = await page.get_by_label("Trace file").get_attribute("accept")
             assert ".trace" in accepted.split(",")
+
+    run(story(), limit_s=LIMIT_S)
+
+
+def test_tab_operate_shows_no_figures_of_the_live_cluster_while_a_trace_is_open():
+    async def story():
+        async with dashboard() as (_, url), browsing(f"{url}#operate", "trace-operate", site=url) as page:
+            figures = page.locator("#operate .figures")
+            await expect(figures).to_be_visible()
+            await page.evaluate(DROP, STORY.read_text("utf-8"))
+            await expect(page.get_by_text("A recorded trace has no figures")).to_be_visible()
+            await expect(figures).to_be_hidden()
+            await page.get_by_role("button", name="Show the live cluster").click()
+            await expect(figures).to_be_visible()
 
     run(story(), limit_s=LIMIT_S)

@@ -52,7 +52,7 @@ class App {
   /** Resolved when the page follows a cluster. @type {Promise<void>} */
   followed = new Promise((done) => (this.onFollowed = done));
   rate = new CommitRate();
-  operate = new OperateView(byId("operate"));
+  operate = new OperateView(byId("operate"), () => this.goLive());
   /** The link to the recorded run that is opened, if it has one. @type {Link | null} */
   linked = null;
   page = new Page({ refresh: () => void this.poller?.refresh(), save: () => this.save(), goLive: () => this.goLive() });
@@ -198,6 +198,7 @@ class App {
     const session = this.opened ?? this.live;
     const seconds = Math.min((now - this.#before) / 1000, LONGEST_FRAME_S);
     this.#before = now;
+    this.operate.show(this.opened !== null);
     if (session) {
       session.pass(seconds);
       const status = this.opened ? null : (this.poller?.latest ?? null);

@@ -22,10 +22,16 @@ export class OperateView {
   #before = null;
   #beforeAt = 0;
 
-  /** @param {HTMLElement} place */
-  constructor(place) {
+  /** @param {HTMLElement} place @param {() => void} goLive  Closes the trace that is open. */
+  constructor(place, goLive) {
     const head = make("tr", {}, ...NODE_COLUMNS.map((name) => make("th", { scope: "col" }, name)));
-    this.empty = make("p", { class: "card" }, "A recorded trace has no figures. Teach shows what happened.");
+    this.back = make("button", { type: "button", hidden: true, click: goLive }, "Show the live cluster");
+    this.empty = make(
+      "p",
+      { class: "card" },
+      "A recorded trace has no figures. Teach shows what happened. ",
+      this.back,
+    );
     this.all = make(
       "div",
       { class: "figures", hidden: true },
@@ -50,11 +56,17 @@ export class OperateView {
     place.append(this.empty, this.all);
   }
 
+  /** The figures are those of the live cluster, so they are hidden beside a trace. @param {boolean} isRecorded */
+  show(isRecorded) {
+    const hasCluster = this.#before !== null;
+    change(this.empty, "hidden", !isRecorded);
+    change(this.back, "hidden", !hasCluster);
+    change(this.all, "hidden", isRecorded || !hasCluster);
+  }
+
   /** @param {Status} status */
   take(status) {
     const at = performance.now() / 1000;
-    change(this.empty, "hidden", true);
-    change(this.all, "hidden", null);
     write(this.#sentence, status.sentence);
     change(this.#sentence, "data-healthy", status.healthy);
     arrange(
