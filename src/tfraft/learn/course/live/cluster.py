@@ -243,7 +243,8 @@ class StudentCluster(FaultInjection, Cluster):
 
     @property
     def info(self) -> ClusterInfo:
-        return ClusterInfo("memory", None, has_slow_motion=True, lacks=("update", "transfer", "snapshot", "backup"))
+        lacks = ("update", "transfer", "snapshot", "backup", "execute")
+        return ClusterInfo("memory", None, has_slow_motion=True, lacks=lacks)
 
     @property
     def members(self) -> Sequence[Member]:

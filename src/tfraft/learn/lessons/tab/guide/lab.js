@@ -195,7 +195,7 @@ export class Lab {
     setRunning(false);
     const arrived = new Promise((done) => setTimeout(done, this.#travelMs)).then(() => this.#ifOpen());
     this.sent.push({ command, after: this.now.committed });
-    this.#answer = app.page.client.send(command, arrived);
+    this.#answer = app.page.client.send(command, { shownFirst: arrived });
     await arrived;
     setRunning(true);
   }

@@ -65,7 +65,7 @@ export class Page {
         ),
       describe: (groups) => this.#describePartition(groups),
     });
-    this.client = new CommandLineView(byId("client"));
+    this.client = new CommandLineView(byId("client"), this.runner);
     /** @type {{show: (scene: Scene) => void}[]} */
     this.parts = [
       new ForkBanner(),

@@ -15,8 +15,8 @@ const EXPERIMENTS = [
   ],
   [
     "Write without a majority.",
-    "Send SET a 1, which opens the client's session. An isolated leader steps down quickly, so slow time " +
-      "down to 0.01× with the − under “More controls” (only a cluster in memory can do that). Choose the leader, Isolate, and send " +
+    "An isolated leader steps down quickly, so slow time down to 0.01× with the − under “More controls” (only a " +
+      "cluster in memory can do that). Isolate the leader, choose its name under “Send to”, and send " +
       "SET a 2: it is stored there, but not committed. When there is a new leader, heal the network, and see what " +
       "happened to the entry.",
   ],
