@@ -297,3 +297,75 @@ def test_earlier_step_keeps_its_request_after_many_commands(lessons_url):
             await expect(reader.page.locator("#asker > text")).to_have_text(["client", "SET a 2", "answer: OK", ""])
 
     run(story(), limit_s=LIMIT_S)
+
+
+async def expect_hint(page, hint):
+    await expect(page.locator(".exercise .state")).to_contain_text(hint)
+
+
+def test_upgrade_with_an_outage_is_not_solved_until_it_is_done_again(lessons_url):
+    async def story():
+        async with exercise(lessons_url, 7) as reader:
+            page = reader.page
+            (down,) = await reader.servers("[data-role=down]")
+            await press(page, f"Start {down}")
+            (leader,) = await reader.servers("[data-role=leader]")
+            await press(page, f"Stop {leader}")
+            for server in await reader.servers(":not([data-role=down])"):
+                await press(page, f"Stop {server}")
+            await expect_hint(page, "the upgrade starts over")
+            for server in ("s1", "s2", "s3"):
+                await press(page, f"Start {server}")
+            await expect_hint(page, "Still to be restarted without an outage: s1 and s2.")
+            await reader.look("upgrade-with-an-outage")
+            await expect(reader.result).to_be_hidden()
+            for label in ("Stop s1", "Start s1", "Stop s2", "Start s2"):
+                await press(page, label)
+            await expect(reader.result).to_contain_text("Solved")
+
+    run(story(), limit_s=LIMIT_S)
+
+
+def test_cutting_off_the_leader_gets_a_hint_in_the_exercise_on_pre_vote(lessons_url):
+    async def story():
+        async with exercise(lessons_url, 9) as reader:
+            (leader,) = await reader.servers("[data-role=leader]")
+            await press(reader.page, f"Cut off {leader}")
+            await expect_hint(reader.page, f"But {leader} was the leader")
+            await reader.look("leader-cut-off")
+            await press(reader.page, f"Connect {leader}")
+            await expect_hint(reader.page, f"But there was an election after {leader} was cut off")
+
+    run(story(), limit_s=LIMIT_S)
+
+
+def test_delay_that_comes_after_the_election_gets_a_hint_on_how_to_go_on(lessons_url):
+    async def story():
+        async with exercise(lessons_url, 6) as reader:
+            for label in ("3 s", "0 s", "0.1 s"):
+                await press(reader.page, label)
+            await expect_hint(
+                reader.page, "before this delay. Make elections fail again, and then choose a short delay"
+            )
+
+    run(story(), limit_s=LIMIT_S)
+
+
+@pytest.mark.parametrize(
+    ("number", "moves", "hint"),
+    [
+        (2, ["Send SET b 1"], "all three servers have that entry"),
+        (4, ["Send SET b 1"], "a majority has stored that write"),
+        (6, ["0.1 s"], "arrive before any timer runs out"),
+        (8, ["Send SET a 2"], "fewer than two servers are down"),
+        (12, ["Send SET b 1", "Send GET b"], "all three servers have this value"),
+    ],
+)
+def test_obvious_move_that_reaches_no_goal_gets_a_hint(lessons_url, number, moves, hint):
+    async def story():
+        async with exercise(lessons_url, number) as reader:
+            for label in moves:
+                await press(reader.page, label)
+            await expect_hint(reader.page, hint)
+
+    run(story(), limit_s=LIMIT_S)

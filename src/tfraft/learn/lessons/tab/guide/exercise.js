@@ -24,7 +24,7 @@ import { formatted, inTurn } from "./steps.js";
  * @typedef {object} Goal
  * @property {string} text
  * @property {(turn: Turn, earlier: Turn[]) => boolean} isReached
- * @property {(turn: Turn) => string | false} [hint]  Why a move that came close does not count.
+ * @property {(turn: Turn, earlier: Turn[]) => string | false} [hint]  Why a move that came close does not count.
  *
  * @typedef {object} Exercise
  * @property {Offer[]} offers
@@ -111,10 +111,10 @@ export class ExerciseView {
     const { goals } = this.exercise;
     const goal = goals[this.#reached];
     const isReached = goal?.isReached(turn, this.#turns);
+    const hint = !isReached && goal?.hint?.(turn, this.#turns);
     this.#turns.push(turn);
     if (isReached) this.#reached += 1;
     const notes = [noteOnTerms(turn), noteOnAnswers(turn, this.lab.waiting), ...notesOnCopies(turn, this.lab.sent)];
-    const hint = !isReached && goal?.hint?.(turn);
     const state = [stateOf(turn.after), ...notes, hint].filter(Boolean).join(" ");
     this.#update(state);
     this.#state.scrollIntoView({ block: "nearest" });

@@ -10,6 +10,7 @@
 
 import { dataOf } from "../tab.js";
 import { delays, growth, links, lossy, power, snapshots, write, writeAndRead } from "./moves.js";
+import { listed } from "./steps.js";
 
 /** @type {Step} */
 export const FAILED_ELECTION = {
@@ -41,6 +42,10 @@ export const CATCHING_UP = {
         text: "Make one server miss three committed entries.",
         isReached: ({ after: { voters, nodes, leader } }) =>
           voters.some((id) => nodes[leader]?.commit - nodes[id].commit >= 3),
+        hint: ({ answer, after: { voters, nodes, leader } }) =>
+          answer === "OK" &&
+          voters.every((id) => nodes[id].last === nodes[leader]?.last) &&
+          "But all three servers have that entry.",
       },
       {
         text: "Make all three logs equal again.",
@@ -84,6 +89,7 @@ export const OLD_ENTRY = {
         text: "Get a write into a log, but keep it from being committed.",
         isReached: ({ after }) =>
           after.running.some((id) => writesOf(after.nodes[id]).some(({ index }) => index > after.committed)),
+        hint: ({ answer }) => answer === "OK" && "But a majority has stored that write, so it is committed.",
       },
       {
         text: "Get such an entry committed by the leader of a **later** term.",
@@ -121,17 +127,28 @@ export const POWER_FAILURE = {
   result: "The write was on the disks of a majority before it was confirmed, so any two servers can bring it back.",
 };
 
+const FAIL_AGAIN = "Make elections fail again, and then choose a short delay.";
+
 /** @type {Step} */
 export const SLOW_NETWORK = {
   text: "**Your turn.** Two servers run, and their election timeouts are 1 to 2 s.",
   exercise: {
     offers: [delays],
     goals: [
-      { text: "Make elections fail, although no message is lost.", isReached: ({ after }) => after.isLeaderless },
+      {
+        text: "Make elections fail, although no message is lost.",
+        isReached: ({ after }) => after.isLeaderless,
+        hint: ({ before, after }) =>
+          after.term === before.term && "The heartbeats still arrive before any timer runs out.",
+      },
       {
         text: "Get a leader elected while messages are still delayed.",
         isReached: ({ before, after, verb }) => before.isLeaderless && after.isSettled && verb !== "0 s",
-        hint: ({ after }) => after.isSettled && "But it was elected without any delay.",
+        hint({ before, after }) {
+          if (after.isLeaderless) return "The votes still arrive after the candidate's timer has run out.";
+          const when = before.isLeaderless ? "without any delay" : "before this delay";
+          return after.isSettled && `But it was elected ${when}. ${FAIL_AGAIN}`;
+        },
       },
     ],
   },
@@ -151,10 +168,12 @@ export const ROLLING_UPGRADE = {
         hint: ({ after }) => !after.leader && "The cluster needs two running servers.",
       },
       {
-        text: "Finish the upgrade: all three have been restarted, and run.",
-        isReached: (turn, earlier) => {
-          const started = [...earlier, turn].filter(({ verb }) => verb === "Start").map(({ id }) => id);
-          return !turn.after.down.length && turn.after.voters.every((id) => started.includes(id));
+        text: "Finish the upgrade: restart all three, while the cluster keeps working.",
+        isReached: (turn, earlier) => !turn.after.down.length && !stillToRestart(turn, earlier).length,
+        hint(turn, earlier) {
+          if (!turn.after.leader) return "Clients cannot work now, so the upgrade starts over.";
+          const waiting = stillToRestart(turn, earlier);
+          return waiting.length > 0 && `Still to be restarted without an outage: ${listed(waiting)}.`;
         },
       },
     ],
@@ -171,6 +190,10 @@ export const LARGER_CLUSTER = {
       {
         text: "Get a write confirmed while two servers are down.",
         isReached: ({ after, answer }) => answer === "OK" && after.down.length >= 2,
+        hint({ after: { down, leader, running, voters }, answer }) {
+          if (answer === "OK") return "But fewer than two servers are down.";
+          return down.length >= 2 && !leader && `${running.length} of ${voters.length} servers are no majority.`;
+        },
       },
     ],
   },
@@ -189,6 +212,11 @@ export const NEEDED_ELECTION = {
           verb === "Connect" &&
           after.isSettled &&
           after.term === earlier.findLast((turn) => turn.id === id)?.before.term,
+        hint({ verb, id, before, after }) {
+          if (!after.leader) return "No two servers reach each other.";
+          if (verb === "Connect") return after.isSettled && `But there was an election after ${id} was cut off.`;
+          return id === before.leader && `But ${id} was the leader, so the others needed an election. Try a follower.`;
+        },
       },
       {
         text: "Get another server elected.",
@@ -196,6 +224,8 @@ export const NEEDED_ELECTION = {
           const previous = earlier.findLast((turn) => turn.after.leader)?.after.leader;
           return Boolean(after.leader) && after.leader !== previous;
         },
+        hint: ({ after: { leader } }) =>
+          leader ? `${leader} still reaches a majority, so no election is needed.` : "No two servers reach each other.",
       },
     ],
   },
@@ -251,20 +281,37 @@ export const FRESH_READ = {
       {
         text: "Read a value that one of the servers does not have.",
         isReached(turn) {
-          const { voters, leader, nodes } = turn.after;
-          const hasValue = (/** @type {string} */ id) => dataOf(id, nodes[id].applied).includes(`b = ${turn.answer}`);
-          return hasRead(turn) && Boolean(leader) && hasValue(leader) && !voters.every(hasValue);
+          const holders = holdersOfAnswer(turn);
+          return holders.includes(turn.after.leader) && holders.length < turn.after.voters.length;
         },
+        hint: (turn) =>
+          holdersOfAnswer(turn).length === turn.after.voters.length && "But all three servers have this value.",
       },
       {
         text: "Make a read wait, although two servers have the value.",
         isReached: ({ request, answer }) => request.startsWith("GET") && answer === null,
+        hint: (turn) => hasRead(turn) && "The read was answered, because a majority has confirmed its leader.",
       },
     ],
   },
   result:
     "The server with the old data never answered. Neither did the others once they had no majority to confirm that their value was the latest.",
 };
+
+/** The voters that have not been started since the cluster last had no leader. @param {Turn} turn @param {Turn[]} earlier */
+function stillToRestart(turn, earlier) {
+  const turns = [...earlier, turn];
+  const lastOutage = turns.findLastIndex(({ before, after }) => !before.leader || !after.leader);
+  const starts = turns.slice(lastOutage + 1).filter(({ verb }) => verb === "Start");
+  return turn.after.voters.filter((voter) => !starts.some(({ id }) => id === voter));
+}
+
+/** The servers that have the value of `b` that the client has read in this turn. @param {Turn} turn */
+function holdersOfAnswer(turn) {
+  const { voters, nodes } = turn.after;
+  if (!hasRead(turn)) return [];
+  return voters.filter((id) => dataOf(id, nodes[id].applied).includes(`b = ${turn.answer}`));
+}
 
 /** Whether the log of `node` is less up-to-date than that of `other`. @param {Node} node @param {Node} other */
 function isBehind(node, other) {
