@@ -281,3 +281,27 @@ def test_code_of_an_earlier_release_stays_for_the_second_site(network):
             await expect(editor(page)).to_have_text("# old")
 
     run(story(), LIMIT_S)
+
+
+@pytest.mark.parametrize("button", ["Download", "Copy link"])
+def test_placeholder_is_not_given_out_as_code(site, button):
+    async def story():
+        async with first_tab(site) as page:
+            await upload(page, "# my election")
+            await page.click("[data-step=persistence]")
+            await expect(editor(page)).to_contain_text("when Python has started")
+            await page.evaluate("URL.createObjectURL = null")  # A download would now raise an error.
+            await click(page, button)
+            await expect(page.locator("#note")).to_contain_text("This step has no code yet")
+
+    run(story(), LIMIT_S)
+
+
+def test_double_click_does_not_stop_the_check_that_it_starts(site):
+    async def story():
+        async with first_tab(site) as page:
+            await expect(editor(page)).not_to_be_empty()
+            await page.locator("#check").dblclick()
+            await expect(page.locator("#check")).to_have_text("Stop")
+
+    run(story(), LIMIT_S)

@@ -46,7 +46,11 @@ async def loading_slowly(url, files):
 
 @pytest.mark.parametrize(
     ("link", "file"),
-    [(f"bug={BUG}", "bugs/index.json"), ("story=first_election", "first_election"), ("seed=7&minutes=0.01", "packages")],
+    [
+        (f"bug={BUG}", "bugs/index.json"),
+        ("story=first_election", "first_election"),
+        ("seed=7&minutes=0.01", "packages"),
+    ],
 )
 def test_link_opens_its_run_and_not_the_introduction(site, link, file):
     async def story():

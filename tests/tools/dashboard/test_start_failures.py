@@ -51,6 +51,21 @@ def test_site_reports_that_its_python_is_missing(site):
     check_notice(f"{site}/", "**/worker.js", {"status": 404}, "the worker did not load")
 
 
+@of_the_built_site
+@pytest.mark.parametrize(
+    ("file", "response"),
+    [
+        ("packages.zip", {"status": 503}),
+        ("packages.zip", {"body": "<p>Log in to use this network.</p>"}),
+        ("python_stdlib.zip", {"status": 503}),
+        ("pyodide.asm.wasm.deflated", {"body": "cut off"}),
+    ],
+    ids=["packages", "other-content", "library", "damaged-python"],
+)
+def test_site_names_the_file_whose_download_has_failed(site, file, response):
+    check_notice(f"{site}/", f"**/{file}", response, f"{file} did not load. Check your connection.")
+
+
 def test_lesson_reports_a_worker_that_stays_silent(lessons_url):
     async def story():
         async with browsing("about:blank", "start-silent", may_complain=True) as page:
