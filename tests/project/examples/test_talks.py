@@ -82,4 +82,5 @@ def test_step_runs_a_command_only_after_enter(tmp_path):
         assert child.expect_exact(["timed out", pexpect.TIMEOUT], timeout=0.5) == 1
         child.sendline()
         child.expect_exact("n2 timed out, and leads term 2")
+        child.sendline()
         child.expect(pexpect.EOF)
