@@ -88,6 +88,19 @@ async def test_held_write_is_committed_after_its_release(cluster):
 
 
 @directed()
+async def test_hold_lets_only_the_earlier_entries_reach_a_follower_that_was_down(cluster):
+    await cluster.kill_node("n3")
+    for value in "123":
+        await cluster.execute_on("n1", ["SET", "x", value])
+    await cluster.inject("hold", "n1", amount=4)
+    await cluster.start_node("n3")
+    held = await cluster.settle()
+    await cluster.heal()
+    released = await cluster.settle()
+    assert (held["n3"].last_index, released["n3"].last_index) == (3, 4)
+
+
+@directed()
 async def test_held_snapshot_is_not_waited_for(cluster):
     await cluster.kill_node("n3")
     for value in "123":

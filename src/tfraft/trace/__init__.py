@@ -10,6 +10,7 @@ sentences, received_messages
                 explanations of what a node did and why, with the section of the dissertation
 sections        the sections of the dissertation, with a summary of each
 core_guard      finds the place of an exception or an endless loop in the core
+entry_hold      the fault HOLD, which must act before the trace reports a message
 traced_raft     a `Raft` that reports each of its steps
 watch           attaches observers to a running node, without any cost when there are none
 step_observers, rate_limit

@@ -1,11 +1,19 @@
 """The page and the HTTP API direct a cluster with manual elections."""
 
+import asyncio
+import os
+import shlex
+import sys
+
 import pytest
 from playwright.async_api import expect
 
+from tests.support.systems import needs_unix
 from tests.tools.dashboard.browser import Browser
 from tests.tools.dashboard.chromium import browsing, run
 from tests.tools.dashboard.test_page import LIMIT_S, dashboard, leader_in
+from tests.tools.dashboard.test_proxy import unused_address
+from tests.whole.e2e.processes import PATIENCE_S
 from tfraft import open_cluster
 from tfraft.tools.dashboard.page_server import Dashboard
 
@@ -39,3 +47,56 @@ def test_page_stages_a_lost_write():
             await expect(page.locator(".requests")).to_contain_text("entry 2 of term 1 is lost")
 
     run(story(), limit_s=LIMIT_S)
+
+
+LABELLED_MESSAGES = """async () => {
+    const { history } = tfraftApp.live;
+    const from = history.tracker.messages.length;
+    while (history.tracker.messages.length < from + 60) await new Promise(requestAnimationFrame);
+    return history.tracker.messages.slice(from).filter(({ routine }) => !routine).map(({ kind }) => kind);
+}"""
+"""The kinds of those among the next 60 messages that the picture shows with a label."""
+ENTRIES_AND_REFUSALS = """() => tfraftApp.live.history.tracker.messages
+    .filter(({ term, fields }) => term === 2 && (fields.entries?.count || fields.success === false))
+    .map(({ kind }) => kind)"""
+
+
+def test_held_entries_neither_travel_nor_are_refused():
+    """Step (b) of figure_8.txt."""
+
+    async def story():
+        cluster = open_cluster("memory", 5, manual=True)
+        async with Dashboard(cluster, "127.0.0.1:0") as panel, cluster, browsing(panel.url, "held") as page:
+            await expect(leader_in(page)).to_be_visible()
+            await cluster.partition([["n1", "n2"]])
+            await cluster.kill_node("n1")
+            await cluster.inject("hold", "n5", amount=2)
+            await cluster.time_out("n5")
+            await cluster.execute_on("n5", ["SET", "x", "5"])
+            await page.wait_for_function("tfraftApp.live.history.latest.nodes.n5.last === 3")
+            assert await page.evaluate(LABELLED_MESSAGES) == []
+            assert await page.evaluate(ENTRIES_AND_REFUSALS) == []
+            await expect(page.locator(".node[data-node=n5]")).to_have_attribute("data-role", "leader")
+            await expect(page.locator("#picture > .remark")).not_to_contain_text("busy")
+
+    run(story(), limit_s=LIMIT_S)
+
+
+@needs_unix("it uses a pseudo-terminal")
+def test_page_shows_the_last_answer_of_a_talk_until_one_more_enter(tmp_path):
+    import pexpect
+
+    async def story():
+        async with browsing(f"http://{address}/", "end-of-talk") as page:
+            child.sendline()
+            await asyncio.to_thread(child.expect_exact, "Press Enter to stop the cluster")
+            await expect(leader_in(page)).to_have_attribute("data-node", "n2")
+
+    address = unused_address()
+    (tmp_path / "talk").write_text("TIMEOUT n2\n")
+    command = f"exec {shlex.quote(sys.executable)} -m tfraft start --manual --step --dashboard {address} < talk"
+    with pexpect.spawn("sh", ["-c", command], cwd=tmp_path, env=os.environ, timeout=PATIENCE_S) as child:
+        child.expect_exact("> TIMEOUT n2")
+        run(story(), limit_s=LIMIT_S)
+        child.sendline()
+        child.expect(pexpect.EOF)

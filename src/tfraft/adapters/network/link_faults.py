@@ -1,11 +1,9 @@
 """What the injected faults of a network mean for the link from one node to another."""
 
-from dataclasses import replace
 from math import prod
 from random import Random
 
 from tfraft.core.configuration import ServerId
-from tfraft.core.messages import AppendEntries, InstallSnapshot, Message
 from tfraft.support.record import record
 from tfraft.trace.step import Network
 
@@ -16,22 +14,11 @@ class LinkFaults:
 
     A `blocked` link loses everything, including messages that are being delayed. A change of `delay_s` applies to such
     messages, too, and keeps their order. `loss` is the fraction of messages that is lost at random. Requests are not
-    lost in this way: their senders would only wait for a timeout and retry. Entries from the index `held_from` on are
-    left out, unless that is 0."""
+    lost in this way: their senders would only wait for a timeout and retry."""
 
     blocked: bool = False
     delay_s: float = 0.0
     loss: float = 0.0
-    held_from: int = 0
-
-    def without_held_entries(self, message: Message) -> Message | None:
-        """What is left of a message. A shorter AppendEntries is one that the leader could have sent itself."""
-        if self.held_from and type(message) is AppendEntries:
-            count = max(self.held_from - 1 - message.prev_log_index, 0)
-            return replace(message, entries=message.entries.first(count))
-        if self.held_from and type(message) is InstallSnapshot and message.snapshot.base.index >= self.held_from:
-            return None
-        return message
 
     def copies(self, rng: Random) -> int:
         """How many times the next message arrives: 0 if it is lost."""
@@ -50,5 +37,4 @@ def link_faults(network: Network, source: ServerId, target: ServerId) -> LinkFau
         delay_s=sum(delays_s),
         # A message arrives only if it survives each of the losses.
         loss=1 - prod(1 - loss for loss in losses),
-        held_from=int(amount("hold", source)),
     )
