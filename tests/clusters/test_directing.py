@@ -94,10 +94,12 @@ async def test_hold_lets_only_the_earlier_entries_reach_a_follower_that_was_down
         await cluster.execute_on("n1", ["SET", "x", value])
     await cluster.inject("hold", "n1", amount=4)
     await cluster.start_node("n3")
-    held = await cluster.settle()
+    await cluster.settle()
+    held = await cluster.status("n3")
     await cluster.heal()
-    released = await cluster.settle()
-    assert (held["n3"].last_index, released["n3"].last_index) == (3, 4)
+    await cluster.settle()
+    released = await cluster.status("n3")
+    assert (held.last_index, released.last_index) == (3, 4)
 
 
 @directed()

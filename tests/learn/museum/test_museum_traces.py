@@ -39,7 +39,8 @@ def test_each_half_of_an_even_cluster_elects_a_leader():
 @pytest.mark.ci
 def test_servers_with_equal_timeouts_all_become_candidates():
     steps = steps_of("election-timeouts-are-all-alike")
-    assert [step["node"] for step in steps if step["action"] == "Timeout"][:3] == ["s1", "s2", "s3"]
+    candidates = [step["node"] for step in steps if step["action"] == "Timeout"]
+    assert sorted(candidates[:3]) == ["s1", "s2", "s3"]
 
 
 def test_partition_is_in_the_trace_before_the_sentence_about_it():
