@@ -36,3 +36,10 @@ def test_citation_gives_the_sections_of_the_paper_beside_those_of_the_dissertati
     assert citation("§3.6.2 and Figure 3.7") == "Dissertation §3.6.2 and Figure 3.7 · paper §5.4.2, Figure 8"
     assert citation("§4.1 and §4.2.1") == "Dissertation §4.1 and §4.2.1 · paper §6"
     assert citation("§9.6") == "Dissertation §9.6 · not in the paper"
+
+
+@pytest.mark.parametrize(
+    ("words", "numbers"), [("figure 3.6", ["3.5"]), ("Fig. 3.6", ["3.5"]), ("figure 7", ["3.5"]), ("figure 4.3", [])]
+)
+def test_number_of_a_figure_is_not_taken_for_that_of_a_section(words, numbers):
+    assert [section.number for section in sections_of(words)] == numbers

@@ -210,7 +210,11 @@ TERMS: Final = {
     "configuration": "4.1",
     "election": "3.4",
     "election timeout": "3.4",
+    # The figures of the paper, and the same ones in the dissertation.
+    **dict.fromkeys(("figure 4", "figure 3.3", "figure 5", "figure 3.4"), "3.3"),
+    **dict.fromkeys(("figure 6", "figure 3.5", "figure 7", "figure 3.6"), "3.5"),
     **dict.fromkeys(("figure 8", "figure 3.7"), "3.6.2"),
+    **dict.fromkeys(("figure 9", "figure 3.8"), "3.6.3"),
     "follower": "3.4",
     "heartbeat": "3.4",
     "joint": "4.3",
@@ -258,6 +262,9 @@ def citation(text: str) -> str:
 def sections_of(word: str) -> list[Section]:
     """The sections that explain `word`: a Raft term, in singular or plural and any case, or a section number."""
     name = " ".join(word.lower().rstrip("?").split())
+    if figure := re.fullmatch(r"fig(?:ure|\.)? ?([\d.]+)", name):  # Its number is not that of its section.
+        number = TERMS.get(f"figure {figure[1]}")
+        return [SECTIONS[number]] if number else []
     singular = name[:-3] + "y" if name.endswith("ies") else name.removesuffix("s")
     number = TERMS.get(name) or TERMS.get(singular)
     return [SECTIONS[number]] if number else sections_in(word)

@@ -99,8 +99,8 @@ def test_invalid_arguments_are_refused_with_a_valid_example(shell: Shell, line: 
 @pytest.mark.parametrize(
     ("line", "told", "allowed"),
     [
-        ("CONSISTENCY lease", "lease: the same, based on the leader's lease", (Consistency.LEASE, 0.0)),
-        ("consistency FOLLOWER", "follower: the same, on any node", (Consistency.FOLLOWER, 0.0)),
+        ("CONSISTENCY lease", "lease: reads are linearizable if clock drift", (Consistency.LEASE, 0.0)),
+        ("consistency FOLLOWER", "follower: reads are linearizable on any node", (Consistency.FOLLOWER, 0.0)),
         ("CONSISTENCY stale 5s", "may miss writes of the last 5 s.", (Consistency.STALE, 5.0)),
         ("CONSISTENCY stale 200ms", "of the last 0.2 s.", (Consistency.STALE, 0.2)),
         ("CONSISTENCY Stale 2.5", "of the last 2.5 s.", (Consistency.STALE, 2.5)),

@@ -9,8 +9,8 @@ from tfraft.support.terminal.escapes import escaped
 
 _DESCRIPTIONS = {
     Consistency.LINEARIZABLE: "reads see every write acknowledged or read before; the leader asks a majority (§6.4)",
-    Consistency.LEASE: "the same, based on the leader's lease; safe if clock drift is bounded (§6.4.1)",
-    Consistency.FOLLOWER: "the same, on any node, which asks the leader for the commit index (§6.4)",
+    Consistency.LEASE: "reads are linearizable if clock drift is bounded; the leader relies on its lease (§6.4.1)",
+    Consistency.FOLLOWER: "reads are linearizable on any node, which asks the leader for the commit index (§6.4)",
     Consistency.STALE: "reads on any node may miss writes of the last {} s",
 }
 NAMES = tuple(level.name.lower() for level in Consistency)
