@@ -111,3 +111,9 @@ test("writes of a busy cluster are seen at their own time", () => {
   const history = historyOf(writes, LIVE);
   assert.ok(history.ends - writes[writes.length - 1].t < 0.01);
 });
+
+test("the page catches up with a cluster in which nothing more happens", () => {
+  const history = historyOf(election(), LIVE);
+  assert.ok(history.ends - history.timeAt(history.ends) > 1);
+  assert.equal(history.timeAt(history.ends + 10), history.ends + 10);
+});

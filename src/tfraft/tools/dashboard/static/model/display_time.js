@@ -72,6 +72,20 @@ export function displayTimeOf(event, before, causes, maxDelay, heldS = 0) {
   return Math.max(next, ...awaited.map((message) => message.sent.at + transitOf(message)));
 }
 
+/**
+ * The time in the cluster when the page shows `at`, after its last moment. The page catches up as it would before a
+ * further event, since a cluster with manual elections and without a leader may have none for hours.
+ *
+ * @param {Moment} last
+ * @param {number} at
+ * @param {number} heldS  See `History.heldS`.
+ */
+export function timeAfter(last, at, heldS) {
+  const shownS = Math.max(0, at - last.at);
+  const caughtUp = Math.min(last.event.t + shownS / CATCH_UP_SHARE, at - heldS);
+  return Math.max(last.event.t + shownS, caughtUp);
+}
+
 /** The seconds for which a message is shown before its effect. @param {TrackedMessage} message */
 function transitOf({ kind, own, routine }) {
   if (routine) return MIN_TRANSIT_S;

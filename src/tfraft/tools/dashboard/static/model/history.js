@@ -5,7 +5,7 @@
  */
 
 import { countUpTo } from "./binary_search.js";
-import { RECORDED, RequestRate, displayTimeOf } from "./display_time.js";
+import { RECORDED, RequestRate, displayTimeOf, timeAfter } from "./display_time.js";
 import { MessageTracker } from "./messages.js";
 import { NotableEvents } from "./notable_events.js";
 import { thinned } from "./thinning.js";
@@ -115,7 +115,7 @@ export class History {
     const count = this.countAt(at);
     const [before, next] = [this.moments[count - 1], this.moments[count]];
     if (!before) return next?.event.t ?? 0;
-    if (!next) return before.event.t + Math.max(0, at - before.at);
+    if (!next) return timeAfter(before, at, this.heldS);
     return before.event.t + ((at - before.at) / (next.at - before.at)) * (next.event.t - before.event.t);
   }
 
