@@ -31,7 +31,8 @@ def find_sections(words: str) -> list[Section]:
     """The sections for a term or a number. Raises CommandError, with the most similar term, if there are none."""
     if sections := sections_of(words):
         return sections
-    meant = most_similar(words, [term.upper() for term in TERMS])
+    is_figure = words.lower().startswith("figure ")  # Another figure has a similar name, but was hardly meant.
+    meant = None if is_figure else most_similar(words, [term.upper() for term in TERMS])
     advice = f"Did you mean WHY {meant.lower()}?" if meant else "Try: WHY raft, WHY quorum, WHY §3.4"
     raise CommandError(f"there is no explanation of {escaped(words)}. {advice}")
 
