@@ -225,7 +225,7 @@ async def test_script_behind_an_open_entry_is_refused_for_good(cluster):
 async def test_hold_is_named_wherever_it_keeps_a_write_waiting(cluster):
     await cluster.inject("hold", "n1", amount=2)
     found = await health.request_health(cluster)
-    assert health.describe_health(found, health.quorum_in(found)).startswith("entries held back from index 2")
+    assert health.describe_health(health.quorum_in(found)).startswith("entries held back from index 2")
     assert [diagnosis.what for diagnosis in examine(await facts_of(cluster))] == ["Writes wait."]
     with pytest.raises(Unavailable, match="held back from index 2 on: HEAL"):
         await cluster.as_client().with_timeout(0.2).set("x", 1)
@@ -236,7 +236,7 @@ async def test_cut_between_two_voters_is_counted(nodes, summary):
     async with open_cluster("memory", nodes, manual=True) as cluster:
         await cluster.cut("n1", "n3")
         found = await health.request_health(cluster)
-    state, _, losses = health.describe_health(found, health.quorum_in(found)).split(" · ")
+    state, _, losses = health.describe_health(health.quorum_in(found)).split(" · ")
     assert (state, losses) == ("degraded", summary)
 
 

@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from math import inf
 from typing import Final
 
+from tfraft.core.configuration import Configuration, quorum_size
 from tfraft.core.entry import EntryKind
 from tfraft.core.state import RaftState, Role
 from tfraft.trace.entries import texts_of
@@ -36,6 +37,17 @@ def state_of(raft: RaftState) -> Changes:
     }
 
 
+def quorum_sizes(configuration: Configuration) -> Changes:
+    """How many voters elect and commit, so that a reader of the trace needs no rule of its own for that.
+
+    These are reported only when the voters change, since many sets of voters are tried to find them."""
+    groups = [Configuration(voters) for voters in (configuration.old_voters, configuration.voters) if voters]
+    return {
+        "to_elect": [quorum_size(group.can_elect, group.ids) for group in groups],
+        "to_commit": [quorum_size(group.can_commit, group.ids) for group in groups],
+    }
+
+
 def _ids(members: Iterable[tuple[str, str]]) -> list[str]:
     return [server for server, _ in members]
 
@@ -62,6 +74,8 @@ class ReportedState:
         changes = {
             name: value for name, value in state.items() if name not in self._state or self._state[name] != value
         }
+        if "voters" in changes or "old_voters" in changes:
+            changes |= quorum_sizes(raft.configuration)
         deadline = inf if raft.role is Role.LEADER else raft.election_deadline
         if deadline != self._deadline or not self._state:
             changes["timeout_at"] = None if deadline == inf else round(t + (deadline - raft.now) / clock_speed, 3)

@@ -38,7 +38,11 @@ async def test_leader_of_another_cluster_is_not_mistaken_for_the_own_leader():
         async with with_foreign_server_at_n3(name) as (ours, leader), RemoteCluster(ours.addresses) as cluster:
             now = await health.request_health(cluster)
             assert now.leader is not None
-            assert (now.leader.server_id, now.voters, now.statuses["n3"]) == (leader, ("n1", "n2", "n3"), None)
+            assert (now.leader.server_id, now.configuration.ids, now.statuses["n3"]) == (
+                leader,
+                ("n1", "n2", "n3"),
+                None,
+            )
             assert cluster.leader == (leader, now.leader.current_term)
 
 

@@ -19,6 +19,11 @@ def test_generated_page_is_current(page):
     assert PAGES[page] == current(page), "run `make reference`"
 
 
+@pytest.mark.parametrize("method", ["time_out", "execute_on", "fate_of", "settle"])
+def test_python_reference_has_the_methods_that_direct_a_cluster(method):
+    assert f"{method}(" in (ROOT / "docs/reference/python.md").read_text("utf-8")
+
+
 def test_architecture_gives_the_size_of_each_package():
     """The tolerance spares ordinary changes a run of `make reference`."""
     stated = {name: int(lines.replace(",", "")) for name, lines in PACKAGE_ROW.findall(PAGES["docs/architecture.md"])}

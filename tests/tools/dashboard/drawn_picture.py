@@ -10,7 +10,7 @@ MODULES = """
 """Defines `module`, which imports a module of the page, wherever the page is served."""
 WATCH = """
     const { messagesIn } = await module("view/messages.js");
-    const { isFaulty } = await module("model/quorum.js");
+    const { isFaulty } = await module("model/network.js");
     const { page } = window.tfraftApp;
     const oracles = (window.oracles = new Map());
     const show = (scene) => {

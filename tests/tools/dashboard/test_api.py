@@ -49,7 +49,7 @@ def test_status_contains_the_cluster_and_each_node() -> None:
         leader, term = leader_of(cluster)
         assert document["cluster"]["leader"] == leader
         assert document["cluster"]["term"] >= term
-        assert document["cluster"]["quorum"] == {"have": 3, "need": 2, "of": 3}
+        assert document["cluster"]["quorum"] == {"have": 3, "need": 2, "of": 3, "holds": True, "can_lose": 1}
         assert [node["id"] for node in document["nodes"]] == ["n1", "n2", "n3"]
         assert (await browser.get("/v1/nodes/n1")).document["status"]["server_id"] == "n1"
 

@@ -1,6 +1,7 @@
 """The page and the HTTP API direct a cluster with manual elections."""
 
 import asyncio
+import json
 import os
 import shlex
 import sys
@@ -8,6 +9,7 @@ import sys
 import pytest
 from playwright.async_api import expect
 
+from tests.support.changed_core import let_half_commit
 from tests.support.systems import needs_unix
 from tests.tools.dashboard.browser import Browser
 from tests.tools.dashboard.chromium import browsing, run
@@ -82,6 +84,22 @@ def test_held_entries_neither_travel_nor_are_refused():
     run(story(), limit_s=LIMIT_S)
 
 
+def test_picture_catches_up_with_a_cluster_that_has_no_leader():
+    async def story():
+        cluster = open_cluster("memory", 5, manual=True)
+        async with Dashboard(cluster, "127.0.0.1:0") as panel, cluster, browsing(panel.url, "leaderless") as page:
+            await expect(leader_in(page)).to_be_visible()
+            for node in ("n1", "n4", "n5"):
+                await cluster.kill_node(node)
+            await cluster.time_out("n2")
+            remark = page.get_by_text("slow motion ·")
+            await expect(remark).to_be_visible()
+            await expect(page.locator(".node[data-node=n2]")).to_contain_text("2 votes, needs 3")
+            await expect(remark).to_be_hidden()
+
+    run(story(), limit_s=LIMIT_S)
+
+
 @needs_unix("it uses a pseudo-terminal")
 def test_page_shows_the_last_answer_of_a_talk_until_one_more_enter(tmp_path):
     import pexpect
@@ -100,3 +118,39 @@ def test_page_shows_the_last_answer_of_a_talk_until_one_more_enter(tmp_path):
         run(story(), limit_s=LIMIT_S)
         child.sendline()
         child.expect(pexpect.EOF)
+
+
+def test_page_gives_the_verdict_of_the_prompt_for_five_nodes_without_a_leader():
+    async def story():
+        cluster = open_cluster("memory", 5, manual=True)
+        async with Dashboard(cluster, "127.0.0.1:0") as panel, cluster, browsing(panel.url, "five") as page:
+            await cluster.kill_node("n1")
+            await cluster.start_node("n1")
+            await expect(page.locator("#health")).to_contain_text("no leader · quorum 3 of 5 · can lose 2 nodes")
+
+    run(story(), limit_s=LIMIT_S)
+
+
+def test_buttons_follow_the_quorums_of_a_changed_core(monkeypatch):
+    async def story():
+        cluster = open_cluster("memory", 4, manual=True)
+        async with Dashboard(cluster, "127.0.0.1:0") as panel, cluster, browsing(panel.url, "flexible") as page:
+            await expect(leader_in(page)).to_be_visible()
+            await cluster.kill_node("n4")
+            await page.locator(".node[data-node=n3]").click()
+            await expect(page.locator("[data-verb=kill]")).to_contain_text("2 of 4 left: a quorum")
+            await page.locator(".node[data-node=n1]").click()
+            await expect(page.locator("[data-verb=kill]")).to_contain_text("no quorum left")
+
+    let_half_commit(monkeypatch)
+    run(story(), limit_s=LIMIT_S)
+
+
+def test_preview_of_a_partition_names_the_quorum_and_changes_nothing():
+    async def story():
+        async with dashboard() as (cluster, url):
+            response = await Browser(url).post("/v1/network:preview", {"groups": [["n1"]]})
+            assert json.loads(response.body) == {"holds": True, "connected": ["n2", "n3"], "of": 3}
+            assert cluster.network.groups == []
+
+    run(story(), limit_s=LIMIT_S)

@@ -56,14 +56,14 @@ async def expect_nodes(page, names):
 
 
 @on_desk_and_phone
-def test_cluster_with_a_cut_link_can_lose_no_node_now_or_in_the_past(size):
+def test_cluster_with_a_cut_link_can_lose_no_node_and_shows_the_cut_in_the_past(size):
     async def story():
         async with opened("cut-link", size) as (cluster, page):
             await cluster.cut(cluster.leader[0], follower_of(cluster))
             await expect(page.locator("#health")).to_contain_text("degraded · quorum 2 of 3 · can lose 0 nodes")
             await expect(page.get_by_role("log")).to_contain_text("are lost")
             await press(page, "Pause")
-            await expect(page.locator("#health")).to_contain_text("a link is cut · can lose none")
+            await expect(page.locator("#health")).to_contain_text("3 of 3 run, but a link is cut")
 
     run(story(), LIMIT_S)
 

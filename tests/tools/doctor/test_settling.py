@@ -8,7 +8,6 @@ from tfraft.node.reporting.status import NodeStatus
 from tfraft.server.health.cluster_status import ClusterStatus
 from tfraft.tools.doctor.facts import Facts
 from tfraft.tools.doctor.facts_from_cluster import collect_settled, facts_of, may_change
-from tfraft.tools.doctor.quorum import working_voters
 
 
 def status(server_id, role, leader_id, heard_s):
@@ -34,4 +33,4 @@ def test_restarted_voter_of_a_minority_is_not_called_missing():
             await cluster.start_node("n1")
             return await collect_settled(lambda: facts_of(cluster))
 
-    assert working_voters(run_virtually(story())) == ("n1", "n5")
+    assert run_virtually(story()).quorum.connected == ("n1", "n5")

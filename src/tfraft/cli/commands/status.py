@@ -70,7 +70,7 @@ def _exit_code_of_status(cluster_health: health.ClusterHealth) -> ExitCode:
     if not all(problem.is_temporary for problem in problems):
         return ExitCode.DATA_REFUSED
     is_unusable = any(found.problem.kind in ("two-clusters", "founding") for found in cluster_health.setup_problems)
-    if is_unusable or not (cluster_health.leader and health.quorum_in(cluster_health).holds):
+    if is_unusable or health.quorum_in(cluster_health).working_leader is None:
         return ExitCode.UNHEALTHY
     is_migrating = any(problem.status.condition != ObjectCondition.UNKNOWN for problem in problems)
     return ExitCode.TRY_AGAIN if is_migrating else ExitCode.OK

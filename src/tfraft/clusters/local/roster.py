@@ -9,10 +9,12 @@ from typing import Final
 
 from tfraft.client.background import handle_outside_the_loop
 from tfraft.clusters.cluster import Member, NodeState
+from tfraft.clusters.health import ClusterHealth, Quorum
 from tfraft.clusters.leadership import Leadership
-from tfraft.core.configuration import Configuration, ServerId, quorum_size
+from tfraft.core.configuration import Configuration, ServerId
 from tfraft.errors import SettingError, for_local_cluster
 from tfraft.node.reporting.status import Event, EventKind, NodeStatus
+from tfraft.trace.step import Network
 
 ALIVE: Final = (NodeState.RUNNING, NodeState.PAUSED)
 
@@ -113,7 +115,7 @@ class Roster:
             self._recency = recency
             self._configuration = Configuration.of(status.voters, old_voters=status.old_voters)
 
-    def describe_missing(self, *, is_partitioned: bool = False) -> str:
+    def describe_missing(self, leader: ServerId | None = None, *, is_partitioned: bool = False) -> str:
         """Which nodes are not running, and whether the other voters are a quorum; empty if all nodes are running.
 
         If the network `is_partitioned`, the running nodes may still be no quorum, so the text does not claim one."""
@@ -123,10 +125,13 @@ class Roster:
         configuration = self.configuration
         voters = configuration.ids
         text = f"{' '.join(absent)} not running, {len(set(voters) & set(self.running))} of {len(voters)} left"
-        if not configuration.can_serve(self.running):
+        # An error message cannot wait for statuses, so the running nodes are taken as one side.
+        health = ClusterHealth(tuple(self.members), {}, Network(), is_local=True)
+        quorum = Quorum(health, configuration, tuple(self.running), leader if leader in self.running else None)
+        if not quorum.holds:
             if configuration.is_joint:
                 return f"{text}: no quorum, which needs a majority of both the old and the new voters"
-            return f"{text}: no quorum, which is {quorum_size(configuration.can_serve, voters)}"
+            return f"{text}: no quorum, which is {quorum.majority}"
         return text if is_partitioned else f"{text}: still a quorum"
 
     # --- State changes ---

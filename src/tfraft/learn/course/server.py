@@ -158,10 +158,14 @@ class Server:
         return [server for server in self.servers if server != self.server_id]
 
     @property
+    def majority(self) -> int:
+        """The smallest number of servers that is more than half of the cluster."""
+        return len(self.servers) // 2 + 1
+
+    @property
     def others_for_majority(self) -> int:
         """The number of other servers that this one needs for a majority. It counts itself only as a member."""
-        majority = len(self.servers) // 2 + 1
-        return majority - 1 if self.server_id in self.servers else majority
+        return self.majority - 1 if self.server_id in self.servers else self.majority
 
     def is_majority(self, count: int) -> bool:
         """Whether this number of servers is more than half of the cluster."""

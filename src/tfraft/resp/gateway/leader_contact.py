@@ -39,5 +39,5 @@ def _hears_working_leader(status: NodeStatus) -> bool:
     """With manual elections, a follower keeps a silent leader, and a leader keeps its role without a majority."""
     heard = {server for server, silent_s in status.heard_s.items() if silent_s < status.election_timeout_s}
     if status.role == "leader":
-        return Configuration.of(status.voters).can_commit({status.server_id, *heard})
+        return Configuration.of(status.voters, old_voters=status.old_voters).can_commit({status.server_id, *heard})
     return status.leader_id in heard

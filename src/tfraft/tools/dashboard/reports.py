@@ -1,11 +1,12 @@
 """The state of the cluster as documents: an overview, a single node, and parts of a log."""
 
 from dataclasses import replace
+from itertools import chain
 from typing import Final
 
 from tfraft.clusters import health
 from tfraft.clusters.cluster import Cluster, Member
-from tfraft.clusters.health import ClusterHealth
+from tfraft.clusters.health import ClusterHealth, Quorum
 from tfraft.core.configuration import ServerId
 from tfraft.core.entry import EntryKind
 from tfraft.node.reporting.status import KIND_NAMES, LogEntry, NodeStatus
@@ -14,6 +15,8 @@ from tfraft.tools.dashboard.documents import (
     EntryDocument,
     LogDocument,
     NodeDocument,
+    NodePreviews,
+    PreviewDocument,
     QuorumDocument,
     StatusDocument,
 )
@@ -31,7 +34,15 @@ async def status(cluster: Cluster, name: str, *, can_fork: bool) -> StatusDocume
     """The cluster and all its nodes; takes about a second if one does not answer."""
     cluster_health = await health.request_health(cluster)
     nodes = [_node(member, cluster_health.statuses[member.server_id]) for member in cluster_health.members]
-    return StatusDocument(_cluster(cluster, name, cluster_health, can_fork), nodes)
+    previews = {node.id: _previews(cluster_health, node.id) for node in nodes}
+    return StatusDocument(_cluster(cluster, name, cluster_health, can_fork), nodes, previews)
+
+
+async def partition_preview(cluster: Cluster, groups: list[list[ServerId]]) -> PreviewDocument:
+    """The quorum if the network were divided further into these groups. Raises `RequestRefused` for an unknown node."""
+    for server_id in chain.from_iterable(groups):
+        find_member(cluster, server_id)
+    return _preview(health.quorum_after_partition(await health.request_health(cluster), groups))
 
 
 async def node(cluster: Cluster, server_id: ServerId) -> NodeDocument:
@@ -63,9 +74,15 @@ def _cluster(cluster: Cluster, name: str, cluster_health: ClusterHealth, can_for
     return ClusterDocument(
         name=name,
         kind=cluster.info.kind,
-        healthy=health.is_healthy(cluster_health, quorum),
-        sentence=health.describe_health(cluster_health, quorum),
-        quorum=QuorumDocument(len(quorum.connected), quorum.majority, len(quorum.voters)),
+        healthy=health.is_healthy(quorum),
+        sentence=health.describe_health(quorum),
+        quorum=QuorumDocument(
+            have=len(quorum.connected_voters),
+            need=quorum.majority,
+            of=len(quorum.voters),
+            holds=quorum.holds,
+            can_lose=quorum.can_lose,
+        ),
         leader=leader.server_id if leader else None,
         term=latest.current_term if latest else 0,
         can_break=cluster.info.is_ours,
@@ -75,6 +92,18 @@ def _cluster(cluster: Cluster, name: str, cluster_health: ClusterHealth, can_for
         network=cluster.network,
         pace=cluster.pace,
     )
+
+
+def _previews(cluster_health: ClusterHealth, server_id: ServerId) -> NodePreviews:
+    return NodePreviews(
+        down=_preview(health.quorum_without(cluster_health, server_id)),
+        isolated=_preview(health.quorum_after_partition(cluster_health, [[server_id]])),
+        removed=_preview(health.quorum_after_removal(cluster_health, server_id)),
+    )
+
+
+def _preview(quorum: Quorum) -> PreviewDocument:
+    return PreviewDocument(quorum.holds, quorum.connected, len(quorum.configuration.ids))
 
 
 def _node(member: Member, node_status: NodeStatus | None) -> NodeDocument:

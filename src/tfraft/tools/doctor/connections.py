@@ -1,4 +1,4 @@
-"""Rules for the connections between the leader and the other servers: interrupted, or too slow (§3.9)."""
+"""Rules for the connections between the servers: interrupted, or too slow (§3.9)."""
 
 from collections.abc import Iterator
 
@@ -6,7 +6,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.server.health.setup_problems import certificate_remedy
 from tfraft.tools.doctor.diagnosis import Diagnosis, Severity
 from tfraft.tools.doctor.facts import Facts
-from tfraft.tools.doctor.formatting import duration
+from tfraft.tools.doctor.formatting import duration, join_names
 from tfraft.tools.doctor.overload import is_overloaded
 from tfraft.tools.doctor.versions import too_old
 
@@ -48,6 +48,23 @@ def _describe_silence(facts: Facts, server: ServerId, leader: ServerId) -> tuple
     if facts.reaches(leader, server):
         return what, f"Messages from {leader} to {server} arrive, but no replies come back."
     return what, "No messages arrive in either direction."
+
+
+def weak_links(facts: Facts) -> Iterator[Diagnosis]:
+    """Injected faults would disturb an election. Followers exchange no messages, so their silence cannot show this."""
+    if not facts.is_local:
+        return
+    reported = {diagnosis.servers[0] for diagnosis in cut_off(facts)}
+    links = [link for link in facts.quorum.weak_links if reported.isdisjoint(link)]
+    if links and facts.quorum.holds:
+        yield Diagnosis(
+            "weak-link",
+            Severity.WARNING,
+            f"An election may fail between {', and between '.join(map(join_names, links))}.",
+            "Injected faults lose their messages, or make a vote take longer than the election timeout (§3.9).",
+            "Type HEAL.",
+            tuple(dict.fromkeys(server for link in links for server in link)),
+        )
 
 
 def slow_answers(facts: Facts) -> Iterator[Diagnosis]:

@@ -7,7 +7,7 @@ from itertools import chain, combinations
 from tfraft.core.configuration import ServerId
 from tfraft.server.health.setup_problems import certificate_remedy
 from tfraft.tools.doctor.diagnosis import Diagnosis, Severity
-from tfraft.tools.doctor.facts import Facts, tolerated_failures
+from tfraft.tools.doctor.facts import Facts
 from tfraft.tools.doctor.formatting import join_names, with_verb
 
 
@@ -29,19 +29,16 @@ def no_leader(facts: Facts) -> Iterator[Diagnosis]:
             facts.available_voters,
         )
         return
-    latest = facts.cluster.latest
     available_voters = facts.available_voters
-    if latest is None or facts.cluster.leader is not None or tolerated_failures(latest, available_voters) < 0:
+    if facts.cluster.leader is not None or facts.is_leader_hidden or not facts.has_enough_voters:
         return
-    if facts.out_of_reach or any(status.leader_id in facts.refused for status in facts.cluster.statuses.values()):
-        return  # There is a leader, and only our connection to it fails.
-    electable = [server for server in available_voters if tolerated_failures(latest, votes_for(facts, server)) >= 0]
-    if electable:
+    quorum = facts.quorum
+    if quorum.holds:
         yield Diagnosis(
             "no-leader",
             Severity.WARNING,
             "There is no leader now, but one can be elected.",
-            f"{with_verb(electable, 'reaches', 'reach')} a majority of possible voters. Elections can fail several "
+            f"{with_verb(quorum.connected, 'forms', 'form')} a quorum. Elections can fail several "
             "times in a row if servers or the network are too slow for the election timeout.",
             "Check again. If this persists, use a longer election_timeout_s on all servers, or faster machines.",
             available_voters,
@@ -65,16 +62,6 @@ def no_leader(facts: Facts) -> Iterator[Diagnosis]:
     )
 
 
-def votes_for(facts: Facts, candidate: ServerId) -> list[ServerId]:
-    """The servers that would vote for `candidate`: they can reach it, and their logs are not more up-to-date."""
-    own = last_entry_of(facts, candidate)
-    return [
-        voter
-        for voter in facts.available_voters
-        if facts.connected(candidate, voter) and last_entry_of(facts, voter) <= own
-    ]
-
-
 def longest_logs(facts: Facts) -> list[ServerId]:
     """The servers with the most up-to-date logs among those that answer."""
     longest = max(last_entry_of(facts, server) for server in facts.available_voters)
@@ -89,7 +76,8 @@ def last_entry_of(facts: Facts, server: ServerId) -> tuple[int, int]:
 
 def broken_connections(facts: Facts) -> Iterator[str]:
     """The broken connections, in as few phrases as possible, starting with the server that has most of them."""
-    broken = [pair for pair in combinations(facts.available_voters, 2) if not facts.connected(*pair)]
+    health = facts.quorum.health
+    broken = [pair for pair in combinations(facts.available_voters, 2) if not health.are_linked(*pair)]
     while broken:
         isolated, _ = Counter(chain.from_iterable(broken)).most_common(1)[0]
         others = [server for pair in broken if isolated in pair for server in pair if server != isolated]

@@ -1,14 +1,14 @@
 """Rules for missing servers, and for the number of further failures that the cluster can tolerate (§2.1)."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from tfraft.core.configuration import Configuration, ServerId
+from tfraft.core.configuration import ServerId
 from tfraft.errors import FOR_LOCAL_CLUSTERS, SEE_WHAT_IS_LEFT
 from tfraft.server.health.cluster_status import HOW_TO_REACH
 from tfraft.tools.doctor.diagnosis import Diagnosis, Severity
-from tfraft.tools.doctor.facts import Facts, tolerated_failures
+from tfraft.tools.doctor.facts import Facts
 from tfraft.tools.doctor.formatting import join_names, with_verb
 
 _WAIT: Final = "Wait, and stop no other server until it is ready. A restart would begin again."
@@ -88,78 +88,135 @@ def _replaying(facts: Facts) -> Iterator[Diagnosis]:
         yield Diagnosis("starting", Severity.WARNING, f"{server} is starting.", why, _WAIT, (server,))
 
 
-def too_few_voters(facts: Facts) -> Iterator[Diagnosis]:
-    """There is no majority, or there would be none after one more failure."""
-    latest = facts.cluster.latest
-    if latest is None or not latest.voters:
+def no_quorum(facts: Facts) -> Iterator[Diagnosis]:
+    """The voters that work together are no quorum."""
+    quorum = facts.quorum
+    if not _can_judge(facts) or quorum.holds:
         return
-    if facts.out_of_reach and facts.cluster.leader is None:
-        return  # There is a quorum, and only its leader could tell how large it is.
-    voters = {**latest.old_voters, **latest.voters}
-    working = working_voters(facts)
-    configuration = Configuration.of(latest.voters, old_voters=latest.old_voters)
-    spare = tolerated_failures(latest, working)
-    if facts.cluster.leader is not None and configuration.can_commit(working):
-        spare = max(spare, 0)  # While their leader lives, they need not be enough for an election.
-    if spare < 0 <= tolerated_failures(latest, facts.available_voters):
-        return  # Enough servers are running, so the broken connections are more informative (see `leadership.py`).
-    missing = [server for server in voters if server not in working]
-    verb = "works" if len(working) == 1 else "work"
-    unequal = configuration.describe_unequal_quorums()
-    needed = f" ({unequal})" if unequal else f", and {configuration.majority} must"
+    heard = _heard_by_leader(facts)
+    if heard and quorum.configuration.can_commit({*quorum.connected, *heard}):
+        return
+    if facts.cluster.leader is None and facts.has_enough_voters and not facts.is_manual:
+        return  # `no_leader` names the broken connections, which is more informative.
+    working = (*quorum.connected, *heard)
+    missing = _missing(facts, working)
+    why = _describe_count(facts, working)
+    if quorum.obstacle and not quorum.configuration.is_joint:
+        why += f", but {quorum.obstacle}"
+    yield Diagnosis(
+        "no-quorum",
+        Severity.CRITICAL,
+        f"There is no majority: writes and reads {'are refused' if facts.is_manual else 'wait'}.",
+        f"{why}.",
+        _how_to_regain_quorum(facts, missing),
+        tuple(missing),
+    )
+
+
+def no_spare(facts: Facts) -> Iterator[Diagnosis]:
+    """There is a quorum, but there may be none after one more failure."""
+    quorum = facts.quorum
+    if not _can_judge(facts) or quorum.can_lose or facts.hold:
+        return
+    heard = _heard_by_leader(facts)
+    working = (*quorum.connected, *heard)
+    doubtful = [voter for voter in quorum.connected if voter not in quorum.dependable]
+    if heard:  # We cannot vouch for these servers, but they work for the cluster.
+        if quorum.spare_among((*quorum.dependable, *heard)) > 0 or not quorum.configuration.can_commit(working):
+            return
+    elif not quorum.holds:
+        return
+    missing = _missing(facts, working)
+    why = _describe_count(facts, working)
+    has_too_few = quorum.spare_among(working) <= 0
+    if missing:
+        restore = _how_to_restore(facts, missing)
+        remedy = f"{restore}." if _are_running(facts, missing) else f"{restore}, or replace lost servers."
+    elif has_too_few:
+        remedy = _how_to_grow(facts)
+    elif doubtful:
+        why += f", but {with_verb(doubtful, 'is', 'are')} behind, or may fail because of another problem"
+        remedy = f"Solve the other problems of {join_names(doubtful)}, or wait if there are none."
+    elif quorum.held_voters:
+        why += f", but the entries of {join_names(quorum.held_voters)} are held back after an election"
+        remedy = "Type HEAL."
+    else:
+        why += ", but an election may fail on the connections between them"
+        remedy = "Type HEAL." if facts.is_local else "Check again when there is a leader."
+    is_certain = has_too_few and not quorum.configuration.describe_unequal_quorums()
+    what = f"If one more server fails, the cluster {'stops' if is_certain else 'can stop'}."
+    yield Diagnosis("no-spare", Severity.WARNING, what, f"{why}.", remedy, working)
+
+
+def _can_judge(facts: Facts) -> bool:
+    """Not if we know no voters, or if there is a quorum whose size only its leader could tell us."""
+    latest = facts.cluster.latest
+    return latest is not None and bool(latest.voters) and not facts.is_leader_hidden
+
+
+def _heard_by_leader(facts: Facts) -> tuple[ServerId, ...]:
+    """The voters whose address, certificate or login fails only for us."""
+    leader = facts.cluster.leader
+    if leader is None:
+        return ()
+    heard = facts.out_of_reach | {server for server in facts.refused if facts.reaches(server, leader.server_id)}
+    return tuple(server for server in leader.old_voters | leader.voters if server in heard)
+
+
+def _missing(facts: Facts, working: Collection[ServerId]) -> list[ServerId]:
+    quorum = facts.quorum
+    return [server for server in quorum.health.in_order(quorum.configuration.ids) if server not in working]
+
+
+def _describe_count(facts: Facts, working: Collection[ServerId]) -> str:
+    """How many voters work, how many must, and which are missing."""
+    quorum = facts.quorum
+    configuration = quorum.configuration
     if configuration.is_joint:
         needed = ", and a change of members needs a majority of both the old and the new ones"
-    why = f"{len(working)} of {len(voters)} voters {verb} together{needed}"
-    if missing:
-        why += f": {with_verb(missing, 'is', 'are')} missing"
-    is_running = set(missing) <= {*facts.cluster.statuses, *facts.starting, *facts.refused}
-    if not is_running:
-        action = "Start"
-    elif set(missing) <= {*facts.starting, *facts.replaying}:
+    elif unequal := configuration.describe_unequal_quorums():
+        needed = f" ({unequal})"
+    else:
+        needed = f", and {quorum.majority} must"
+    verb = "works" if len(working) == 1 else "work"
+    text = f"{len(working)} of {len(configuration.ids)} voters {verb} together{needed}"
+    if missing := _missing(facts, working):
+        text += f": {with_verb(missing, 'is', 'are')} missing"
+    return text
+
+
+def _are_running(facts: Facts, servers: Collection[ServerId]) -> bool:
+    return set(servers) <= {*facts.cluster.statuses, *facts.starting, *facts.refused}
+
+
+def _how_to_regain_quorum(facts: Facts, missing: Sequence[ServerId]) -> str:
+    if (facts.network.groups or facts.network.cuts or facts.network.losses) and facts.has_enough_voters:
+        return "Type HEAL."
+    restore = _how_to_restore(facts, missing) if missing else "Repair the network"
+    if not _are_running(facts, missing):
+        restore += ", with their data"
+    last_resort = FOR_LOCAL_CLUSTERS if facts.is_local else SEE_WHAT_IS_LEFT
+    return f"{restore}. Only if a majority is permanently lost, {last_resort}."
+
+
+def _how_to_restore(facts: Facts, missing: Sequence[ServerId]) -> str:
+    if stopped := [server for server in missing if not _are_running(facts, [server])]:
+        return f"Start {join_names(stopped)}"
+    if set(missing) <= {*facts.starting, *facts.replaying}:
         action = "Wait for"
     elif set(missing) <= set(facts.hanging):
         action = "Repair the disk of"
     else:
         action = "Solve the other problems of"
-    restore = f"{action} {join_names(missing)}" if missing else ""
-    match spare:
-        case 0:
-            if missing:
-                remedy = f"{restore}." if is_running else f"{restore}, or replace lost servers."
-            elif facts.foreign_servers or any(problem.kind == "two-clusters" for problem in latest.setup_problems):
-                remedy = "Add no server until only one cluster is left."
-            else:
-                remedy = "Add servers: three voters tolerate one failure, and five tolerate two."
-                if len(latest.voters) == 1:
-                    remedy += " If founders names only this server, first restart it with all addresses there."
-            what = f"If one more server fails, the cluster {'can stop' if unequal else 'stops'}."
-            yield Diagnosis("no-spare", Severity.WARNING, what, f"{why}.", remedy, working)
-        case number if number < 0:
-            if not is_running:
-                restore += ", with their data"
-            last_resort = FOR_LOCAL_CLUSTERS if facts.is_local else SEE_WHAT_IS_LEFT
-            yield Diagnosis(
-                "no-quorum",
-                Severity.CRITICAL,
-                "There is no majority: writes and reads wait.",
-                f"{why}.",
-                f"{restore}. Only if a majority is permanently lost, {last_resort}.",
-                tuple(missing),
-            )
+    return f"{action} {join_names(missing)}"
 
 
-def working_voters(facts: Facts) -> tuple[ServerId, ...]:
-    """The voters connected to the leader. Without a leader, the largest group that a possible leader could reach."""
-    leader = facts.cluster.leader
-    available_voters = facts.available_voters
-    if facts.needs_timeout:  # Without elections, followers exchange no messages, so their silence shows nothing.
-        return available_voters
-    if leader is not None:
-        connected = [server for server in available_voters if facts.connected(server, leader.server_id)]
-        # A server whose address, certificate or login fails only for us still works for the cluster.
-        heard = facts.out_of_reach | {server for server in facts.refused if facts.reaches(server, leader.server_id)}
-        return (*connected, *(server for server in leader.old_voters | leader.voters if server in heard))
-    groups = [
-        tuple(server for server in available_voters if facts.connected(server, centre)) for centre in available_voters
-    ]
-    return max(groups, key=len, default=())
+def _how_to_grow(facts: Facts) -> str:
+    latest = facts.cluster.latest
+    assert latest is not None
+    if facts.foreign_servers or any(problem.kind == "two-clusters" for problem in latest.setup_problems):
+        return "Add no server until only one cluster is left."
+    remedy = "Add servers: three voters tolerate one failure, and five tolerate two."
+    if len(latest.voters) == 1:
+        remedy += " If founders names only this server, first restart it with all addresses there."
+    return remedy

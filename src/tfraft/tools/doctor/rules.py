@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from tfraft.tools.doctor.catching_up import lagging, never_catches_up, no_member, repairing
-from tfraft.tools.doctor.connections import cut_off, slow_answers
+from tfraft.tools.doctor.connections import cut_off, slow_answers, weak_links
 from tfraft.tools.doctor.data_directories import damaged_data, data_remarks, removed_server
 from tfraft.tools.doctor.diagnosis import Diagnosis, Severity
 from tfraft.tools.doctor.disks import full_disk, hanging_disk, kept_replies, slow_disk, writes_refused
@@ -21,7 +21,7 @@ from tfraft.tools.doctor.mismatches import (
 )
 from tfraft.tools.doctor.objects import deploy_blocked
 from tfraft.tools.doctor.overload import overloaded, slow_commands
-from tfraft.tools.doctor.quorum import down, nobody_answers, too_few_voters
+from tfraft.tools.doctor.quorum import down, no_quorum, no_spare, nobody_answers
 from tfraft.tools.doctor.setup import closed_redis_port, expiring_certificates, small_container, wrong_setup
 from tfraft.tools.doctor.versions import held_back, old_cluster_version, too_old, unsupported_release, versions
 
@@ -31,7 +31,8 @@ RULES: Final[tuple[Rule, ...]] = (
     nobody_answers,
     no_leader,
     held_entries,
-    too_few_voters,
+    no_quorum,
+    no_spare,
     writes_refused,
     diverged,
     two_clusters,
@@ -42,6 +43,7 @@ RULES: Final[tuple[Rule, ...]] = (
     down,
     hanging_disk,
     cut_off,
+    weak_links,
     never_catches_up,
     lagging,
     repairing,

@@ -3,7 +3,9 @@ import { test } from "node:test";
 import { faultActions } from "../../../../src/tfraft/tools/dashboard/static/server/actions.js";
 
 const ALL = ["n1", "n2", "n3"];
-const SITUATION = { quorumState: { voters: ALL, old_voters: [], running: ALL, network: {} }, leader: "n1", node: "n2" };
+const LOST = { holds: false, connected: ["n3"], of: 3 };
+const LAYOUT = { voters: ALL, running: ALL, network: {} };
+const SITUATION = { layout: LAYOUT, hasQuorum: true, previews: { isolated: LOST }, leader: "n1", node: "n2" };
 const PLAIN = { path: "/v1/x", name: "x", label: "X", hint: "", tooltip: "", states: ["running"], body: null };
 
 const actionsOf = (changes, node = "n2") => faultActions([{ ...PLAIN, ...changes }], { ...SITUATION, node }, "running");
@@ -14,9 +16,9 @@ test("the request of a fault names the selected node", () => {
 });
 
 test("isolating a second node keeps the first isolated, and says that the quorum is lost", () => {
-  const quorumState = { ...SITUATION.quorumState, network: { groups: [["n1"], ["n2", "n3"]] } };
+  const layout = { ...SITUATION.layout, network: { groups: [["n1"], ["n2", "n3"]] } };
   const button = { ...PLAIN, outage: "isolated", body: { groups: "{isolated}" } };
-  const [{ request, consequence }] = faultActions([button], { ...SITUATION, quorumState }, "running");
+  const [{ request, consequence }] = faultActions([button], { ...SITUATION, layout }, "running");
   assert.deepEqual([request[2].groups, consequence.loses], [[["n1"], ["n3"], ["n2"]], true]);
 });
 

@@ -7,7 +7,7 @@ import {
   roleOf,
   describeNode,
 } from "../../../../src/tfraft/tools/dashboard/static/text/nodes.js";
-import { nodeIn, quorumStateOf } from "../../../../src/tfraft/tools/dashboard/static/view/scene.js";
+import { nodeIn, layoutOf } from "../../../../src/tfraft/tools/dashboard/static/view/scene.js";
 import { election, historyOf } from "./examples.js";
 
 const PAUSE = { t: 1, node: "n2", action: "Pause", state: { paused: true }, text: "n2 is held up" };
@@ -25,7 +25,7 @@ test("a node that is held up looks like nothing else, now and in the past, and d
     const node = nodeIn(scene, "n2");
     assert.equal(roleOf(node), "‖ paused");
     assert.match(describeNode(node)[0], /^Its process is paused/);
-    assert.deepEqual(quorumStateOf(scene).running, ["n1", "n3"]);
+    assert.deepEqual(layoutOf(scene).running, ["n1", "n3"]);
   }
 });
 
@@ -51,11 +51,16 @@ test("a node says how long it waits for its leader, unless it leads, is held up,
   assert.equal(timerOf({ ...n2, paused: true }, 1.25), null);
 });
 
-const CANDIDATE = { id: "a", role: "candidate", term: 2, votes: ["a", "b"], voters: [..."abcde"], old_voters: [] };
+const CANDIDATE = { id: "a", role: "candidate", term: 2, votes: ["a", "b"], voters: [..."abcde"], to_elect: [3] };
 
 test("a candidate says how many votes it has, and how many it needs", () => {
   assert.equal(partInElection(CANDIDATE, []), "2 votes, needs 3");
   assert.match(describeNode(CANDIDATE)[0], /it has 2, and needs 3\.$/);
+});
+
+test("the votes that a candidate needs are those that its core has reported", () => {
+  assert.equal(partInElection({ ...CANDIDATE, to_elect: [4] }, []), "2 votes, needs 4");
+  assert.equal(partInElection({ ...CANDIDATE, to_elect: undefined }, []), "2 votes");
 });
 
 test("pre-votes are not called votes", () => {
@@ -63,7 +68,7 @@ test("pre-votes are not called votes", () => {
 });
 
 test("a candidate with a joint configuration needs both majorities", () => {
-  assert.equal(partInElection({ ...CANDIDATE, old_voters: [..."axy"] }, []), "2 votes, needs 2 old and 3 new");
+  assert.equal(partInElection({ ...CANDIDATE, to_elect: [2, 3] }, []), "2 votes, needs 2 old and 3 new");
 });
 
 test("a vote is shown only during the election of its own term", () => {
@@ -75,5 +80,5 @@ test("nothing is said about what a student's node does not show", () => {
   const node = { ...nodeIn(sceneOf(election()), "n2"), leader: null, votes: [], unknown: ["leader", "votes"] };
   assert.doesNotMatch(describeNode(node)[0], /no leader/);
   assert.equal(partInElection({ ...node, role: "candidate" }, []), "");
-  assert.match(describeNode({ ...node, role: "candidate" })[0], /it needs 2\.$/);
+  assert.match(describeNode({ ...node, role: "candidate", to_elect: [2] })[0], /it needs 2\.$/);
 });

@@ -45,8 +45,8 @@ test("a broken rule is a caption, names its server, and is not called healthy", 
   );
   assert.equal(history.latest.violation.node, "n2");
   assert.equal(history.world(history.moments.length - 1).violation, null);
-  const quorumState = { voters: ["n1"], old_voters: [], running: ["n1"], network: {} };
-  assert.deepEqual(healthOf(null, quorumState, "n1", history.latest.violation), {
+  const layout = { voters: ["n1"], old_voters: [], running: ["n1"], network: {} };
+  assert.deepEqual(healthOf(null, layout, "n1", history.latest.violation), {
     well: false,
     sentence: "n2 violates a rule",
   });

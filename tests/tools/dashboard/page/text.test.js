@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bestReach, hasQuorum } from "../../../../src/tfraft/tools/dashboard/static/model/quorum.js";
 import { RoundTrips, percentile } from "../../../../src/tfraft/tools/dashboard/static/model/statistics.js";
 import { TraceError, readTrace } from "../../../../src/tfraft/tools/dashboard/static/model/trace.js";
 import { Refused } from "../../../../src/tfraft/tools/dashboard/static/server/api.js";
@@ -14,27 +13,12 @@ import { nodeAt, ring, sides } from "../../../../src/tfraft/tools/dashboard/stat
 import { sectionsIn } from "../../../../src/tfraft/tools/dashboard/static/view/why.js";
 import { HEADER } from "./examples.js";
 
-const THREE = { voters: ["n1", "n2", "n3"], old_voters: [], running: ["n1", "n2", "n3"], network: {} };
+const KEPT = { holds: true, connected: ["n2", "n3"], of: 3 };
+const LOST = { holds: false, connected: ["n2"], of: 3 };
 
-test("a majority of those that run and reach each other is a quorum", () => {
-  assert.equal(hasQuorum(THREE), true);
-  assert.equal(hasQuorum({ ...THREE, running: ["n1", "n2"] }), true);
-  assert.equal(hasQuorum({ ...THREE, running: ["n1"] }), false);
-  assert.equal(hasQuorum({ ...THREE, network: { groups: [["n1"], ["n2", "n3"]] } }), true);
-  assert.equal(hasQuorum({ ...THREE, network: { groups: [["n1"], ["n2"], ["n3"]] } }), false);
-  assert.equal(
-    hasQuorum({
-      ...THREE,
-      network: {
-        cuts: [
-          ["n1", "n2"],
-          ["n1", "n3"],
-        ],
-      },
-    }),
-    true,
-  );
-});
+function situationWith(preview, hasQuorum = true) {
+  return { hasQuorum, previews: { down: preview, isolated: preview, removed: preview }, leader: "n1", node: "n1" };
+}
 
 test("a round trip is known once one of the two has led, and stays known", () => {
   const trips = new RoundTrips();
@@ -50,35 +34,34 @@ test("a round trip is known once one of the two has led, and stays known", () =>
   assert.equal(trips.between("n2", "n1"), null);
 });
 
-test("a joint configuration needs a majority of the old voters and of the new ones", () => {
-  const joint = { voters: ["n3", "n4", "n5"], old_voters: ["n1", "n2", "n3"], network: {} };
-  assert.equal(hasQuorum({ ...joint, running: ["n3", "n4", "n5"] }), false);
-  assert.equal(hasQuorum({ ...joint, running: ["n2", "n3", "n4"] }), true);
-});
-
-test("nodes that are in no group form one more together", () => {
-  assert.deepEqual(bestReach({ ...THREE, network: { groups: [["n2"]] } }), ["n1", "n3"]);
+test("an action that keeps the quorum says who is left", () => {
+  const { loses, brief } = faultConsequence(situationWith(KEPT), "down", "", "");
+  assert.deepEqual([loses, brief], [false, "2 of 3 left: a quorum"]);
 });
 
 test("what would cost the quorum says so before it is done", () => {
-  const all = { quorumState: THREE, leader: "n1", node: "n1" };
-  const { loses, brief } = faultConsequence(all, "down", "", "");
-  assert.deepEqual([loses, brief], [false, "2 of 3 left: a quorum"]);
-  const two = { ...all, quorumState: { ...THREE, running: ["n1", "n2"] } };
-  for (const outage of ["down", "isolated"]) assert.equal(faultConsequence(two, outage, "", "").loses, true, outage);
-  assert.equal(faultConsequence(two, "", "", "").loses, false);
-  assert.equal(CONSEQUENCES.remove({ ...two, node: "n3" }).loses, false);
-  assert.equal(CONSEQUENCES.remove({ ...two, node: "n1" }).loses, true);
+  for (const outage of ["down", "isolated"]) assert.ok(faultConsequence(situationWith(LOST), outage, "", "").loses);
+  assert.ok(CONSEQUENCES.remove(situationWith(LOST)).loses);
+});
+
+test("the server's verdict counts, even if the voters that are left are no majority", () => {
+  const flexible = { holds: true, connected: ["n1", "n2"], of: 4 };
+  assert.equal(faultConsequence(situationWith(flexible), "down", "", "").brief, "2 of 4 left: a quorum");
+});
+
+test("a quorum that is already lost needs no confirmation", () => {
+  assert.equal(faultConsequence(situationWith(LOST, false), "down", "", "").loses, false);
 });
 
 test("an election is promised only if a quorum is left", () => {
-  const two = { quorumState: { ...THREE, running: ["n1", "n2"] }, leader: "n1", node: "n1" };
-  assert.doesNotMatch(faultConsequence(two, "down", "", "").text, /elect/);
+  assert.doesNotMatch(faultConsequence(situationWith(LOST), "down", "", "").text, /elect/);
 });
 
 test("a partition is told by its sides, and by who can go on", () => {
-  assert.equal(describePartition(THREE, [["n1"], ["n2", "n3"]]), "n1 ✂ n2 n3: n2 n3 have a quorum");
-  assert.match(describePartition({ ...THREE, running: ["n1", "n2"] }, [["n1"], ["n2", "n3"]]), /no side has a quorum/);
+  const groups = [["n1"], ["n2", "n3"]];
+  assert.equal(describePartition(groups), "n1 ✂ n2 n3");
+  assert.equal(describePartition(groups, KEPT), "n1 ✂ n2 n3: n2 n3 have a quorum");
+  assert.equal(describePartition(groups, LOST), "n1 ✂ n2 n3: no side has a quorum");
 });
 
 test("3 to 15 nodes have room beside each other, on a phone and on a desk", () => {

@@ -74,7 +74,7 @@ async def remove(context: Context, args: list[str]) -> None:
 
 def _voters(quorum: Quorum) -> str:
     """The size of the cluster, and how many voters are already missing."""
-    missing = len(quorum.voters) - len(quorum.connected)
+    missing = len(quorum.voters) - len(quorum.connected_voters)
     if not missing:
         return _size(quorum)
     verb = "is" if missing == 1 else "are"

@@ -49,7 +49,7 @@ async def show_status(
     for setup_problem, servers in servers_by_problem(cluster_health.setup_problems).items():
         output.say(f"{' '.join(servers)}: {setup_problem.why}")
     quorum = health.quorum_in(cluster_health)
-    text = health.describe_health(cluster_health, quorum)
+    text = health.describe_health(quorum)
     if quorum.holds:
         changes = leader_changes(time.time() - _CHANGES_WITHIN_S)
         if changes is not None:
@@ -151,7 +151,7 @@ def _rows(cluster_health: ClusterHealth, goal_index: int) -> Iterator[TableRow]:
             *members_of(cluster_health.latest or leader),
         }:
             health = "not a member"  # As after an ADD that was not completed.
-        elif server_id not in {*cluster_health.voters, *cluster_health.old_voters}:
+        elif server_id not in cluster_health.configuration:
             is_learner = leader is not None and server_id in leader.learners
             health = f"{'learner' if is_learner else 'no vote'}, {health}"
         yield TableRow((server_id, status.role, *numbers, health), "leader" if is_leader else "")

@@ -133,6 +133,8 @@ def _state_of(server: Server) -> dict[str, Any]:
         "applied": server.commit_index,
         "voters": list(server.servers),
         "old_voters": [],
+        "to_elect": [server.majority],
+        "to_commit": [server.majority],
         "learners": [],
         "next": plain_indexes(server.next_index) if is_leader else {},
         "match": plain_indexes(server.match_index) if is_leader else {},

@@ -5,9 +5,9 @@
  * @import {Scene} from "../../view/scene.js"
  */
 
-import { areLinked, hasQuorum, majority } from "../../model/quorum.js";
+import { areLinked } from "../../model/network.js";
 import { leaderOf } from "../../model/world.js";
-import { quorumStateOf } from "../../view/scene.js";
+import { layoutOf } from "../../view/scene.js";
 
 /**
  * @typedef {object} Cluster
@@ -28,15 +28,16 @@ import { quorumStateOf } from "../../view/scene.js";
 
 /** @param {Scene} scene @param {number} committed  As known so far: a server forgets its commit index in a crash. @returns {Cluster} */
 export function clusterOf(scene, committed) {
-  const quorumState = quorumStateOf(scene);
-  const { network } = quorumState;
+  const layout = layoutOf(scene);
+  const { network } = layout;
   const { nodes, t } = scene.world;
   const claimant = leaderOf(scene.world);
   // Any other server may have missed a change of the members.
-  const voters = claimant ? quorumState.voters : scene.ids;
+  const voters = claimant ? layout.voters : scene.ids;
   const running = voters.filter((id) => nodes[id] && nodes[id].role !== "down" && !nodes[id].paused);
-  const reached = running.filter((id) => areLinked(network, id, claimant?.id ?? ""));
-  const leader = claimant && reached.length >= majority(voters.length) ? claimant : null;
+  const reachedBy = (/** @type {string} */ one) => running.filter((other) => areLinked(network, one, other));
+  const reached = reachedBy(claimant?.id ?? "");
+  const leader = claimant && isEnough(reached, claimant.to_commit) ? claimant : null;
   const isUpToDate = (/** @type {string} */ id) => nodes[id].term === leader?.term && nodes[id].applied === leader.last;
   return {
     leader: leader?.id ?? "",
@@ -45,7 +46,7 @@ export function clusterOf(scene, committed) {
     running,
     followers: running.filter((id) => id !== leader?.id),
     down: voters.filter((id) => !running.includes(id)),
-    hasQuorum: hasQuorum({ ...quorumState, voters, running }),
+    hasQuorum: running.some((id) => isEnough(reachedBy(id), (claimant ?? nodes[id]).to_elect)),
     committed: Math.max(committed, ...Object.values(nodes).map(({ commit }) => commit)),
     isSettled: leader !== null && reached.every(isUpToDate),
     isLeaderless: !claimant,
@@ -53,6 +54,11 @@ export function clusterOf(scene, committed) {
     nodes,
     t,
   };
+}
+
+/** Whether these servers are as many as the core has reported that it needs. @param {string[]} servers @param {number[]} [sizes] */
+function isEnough(servers, sizes = []) {
+  return sizes.length > 0 && sizes.every((size) => servers.length >= size);
 }
 
 /** Whether `world` has the state that a server reports. @param {World} world @param {NodeInfo} server */

@@ -16,7 +16,7 @@ const REDRAW_MS = 90;
 
 export class DebuggerPicture {
   logs = new LogView(byId("logs"));
-  #views = [new ClusterView(byId("picture"), { link() {}, groups() {}, describe: () => "" }), this.logs];
+  #views = [new ClusterView(byId("picture"), { link() {}, groups() {}, preview: async () => undefined }), this.logs];
   /** @type {Scene | null} */
   #scene = null;
 

@@ -70,6 +70,8 @@
  * @property {number} applied
  * @property {string[]} voters
  * @property {string[]} old_voters
+ * @property {number[]} [to_elect]  The size of a quorum; in a joint configuration, of the old and of the new voters.
+ * @property {number[]} [to_commit]
  * @property {string[]} learners
  * @property {Record<string, number>} next
  * @property {Record<string, number>} match

@@ -3,7 +3,7 @@
  * @import {Consequence, Situation} from "../text/consequences.js"
  */
 
-import { dividedGroups } from "../model/quorum.js";
+import { dividedGroups } from "../model/network.js";
 import { CONSEQUENCES, faultConsequence } from "../text/consequences.js";
 
 /**
@@ -38,9 +38,9 @@ import { CONSEQUENCES, faultConsequence } from "../text/consequences.js";
  * @returns {Action[]}
  */
 export function faultActions(buttons, situation, state) {
-  const { node, leader, quorumState } = situation;
-  const others = quorumState.voters.filter((id) => id !== node);
-  const isolated = dividedGroups(quorumState.network, [[node]]);
+  const { node, leader, layout } = situation;
+  const others = layout.voters.filter((id) => id !== node);
+  const isolated = dividedGroups(layout.network, [[node]]);
   const actionOf = (/** @type {FaultButton} */ button, other = "") => {
     const fill = (/** @type {string} */ text) =>
       text.replace(/\{(node|other)\}/g, (_, name) => (name === "node" ? node : other));

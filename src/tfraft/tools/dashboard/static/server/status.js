@@ -6,6 +6,9 @@
 import { abandonRequests, ask, Refused } from "./api.js";
 
 /**
+ * @typedef {{holds: boolean, connected: string[], of: number}} Preview  The quorum after an action.
+ * @typedef {{down: Preview, isolated: Preview, removed: Preview}} NodePreviews
+ *
  * @typedef {object} Peer
  * @property {string} server_id
  * @property {number} match_index
@@ -48,7 +51,7 @@ import { abandonRequests, ask, Refused } from "./api.js";
  * @property {string} kind
  * @property {boolean} healthy
  * @property {string} sentence
- * @property {{have: number, need: number, of: number}} quorum
+ * @property {{have: number, need: number, of: number, holds: boolean, can_lose: number}} quorum
  * @property {string | null} leader
  * @property {number} term
  * @property {boolean} can_break
@@ -58,6 +61,7 @@ import { abandonRequests, ask, Refused } from "./api.js";
  * @property {boolean} has_slow_motion  Whether `pace` can be changed.
  * @property {boolean} is_manual  Whether elections start only on request.
  * @property {NodeInfo[]} nodes
+ * @property {Record<string, NodePreviews>} previews  By node id.
  */
 
 const EVERY_MS = 1000;
@@ -94,9 +98,9 @@ export class StatusPoller {
   /** Request the status now, after an action. */
   async refresh() {
     try {
-      const { cluster, nodes } = await withTimeout(ask("GET", "v1/status"), TIMEOUT_MS);
+      const { cluster, nodes, previews } = await withTimeout(ask("GET", "v1/status"), TIMEOUT_MS);
       if (!nodes) return; // The answer of a proxy.
-      this.latest = { ...cluster, nodes };
+      this.latest = { ...cluster, nodes, previews };
       this.heardAt = performance.now();
       this.hasEnded = false;
       this.onStatus(/** @type {Status} */ (this.latest));

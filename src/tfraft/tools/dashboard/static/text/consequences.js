@@ -1,13 +1,14 @@
-/** Describes the effect of each action on a node before it is performed.
+/** Describes the effect of each action on a node before it is performed. The server says whether a quorum would hold.
  *
- * @import {QuorumState} from "../model/quorum.js"
+ * @import {NodePreviews, Preview} from "../server/status.js"
+ * @import {Layout} from "../view/scene.js"
  */
-
-import { bestReach, dividedGroups, hasQuorum, majority } from "../model/quorum.js";
 
 /**
  * @typedef {object} Situation
- * @property {QuorumState} quorumState
+ * @property {Layout} layout
+ * @property {boolean} hasQuorum  Whether there is one now.
+ * @property {NodePreviews} previews  Those of the node concerned.
  * @property {string | null} leader
  * @property {string} node  The node concerned.
  * @property {boolean} [isLocal]  Whether this process has started the nodes.
@@ -35,14 +36,12 @@ export const CONSEQUENCES = {
           "saves its state",
           `${node} saves its state. Its log keeps the latest entries for slow followers (§5.1).`,
         ),
-  remove: ({ quorumState, node }) => {
-    const voters = quorumState.voters.filter((id) => id !== node);
-    const left = { ...quorumState, voters, running: quorumState.running.filter((id) => id !== node) };
-    const brief = `${voters.length} voters, quorum ${majority(voters.length)}`;
+  remove: ({ previews: { removed } }) => {
+    const brief = removed.holds ? `${countOf(removed)}: a quorum` : "no quorum left";
     return {
       brief,
-      text: `Removes it from the cluster, then stops it: ${brief} afterwards. Its id cannot be reused.`,
-      loses: !hasQuorum(left),
+      text: `Removes it from the cluster, then stops it. ${verdictOn(removed)} Its id cannot be reused.`,
+      loses: !removed.holds,
     };
   },
 };
@@ -56,29 +55,23 @@ export const CONSEQUENCES = {
  * @param {string} text
  * @returns {Consequence}
  */
-export function faultConsequence({ quorumState, leader, node, isManual }, outage, brief, text) {
+export function faultConsequence({ hasQuorum, previews, leader, node, isManual }, outage, brief, text) {
   if (!outage) return harmless(brief, text);
-  if (outage === "isolated") return judged(quorumState, divided(quorumState, [[node]]), text);
-  const left = { ...quorumState, running: quorumState.running.filter((id) => id !== node) };
-  const isReplaced = leader === node && hasQuorum(left) && !isManual;
-  return judged(quorumState, left, isReplaced ? `${text} The others elect a new leader.` : text);
+  const left = previews[outage];
+  if (!left.holds)
+    return { brief: "no quorum left", text: `${text} ${verdictOn(left)} Writes and reads wait.`, loses: hasQuorum };
+  const election = outage === "down" && leader === node && !isManual ? " The others elect a new leader." : "";
+  return harmless(`${countOf(left)}: a quorum`, `${text}${election} ${verdictOn(left)}`);
 }
 
-/** @param {QuorumState} before @param {QuorumState} left @param {string} text @returns {Consequence} */
-function judged(before, left, text) {
-  const reach = `${bestReach(left).length} of ${left.voters.length} left`;
-  if (hasQuorum(left)) return { brief: `${reach}: a quorum`, text: `${text} ${reach}: still a quorum.`, loses: false };
-  return {
-    brief: "no quorum left",
-    text: `${text} ${reach}: no quorum. Writes and reads wait.`,
-    loses: hasQuorum(before),
-  };
+/** @param {Preview} preview */
+function countOf({ connected, of }) {
+  return `${connected.length} of ${of} left`;
 }
 
-/** @param {QuorumState} quorumState @param {string[][]} sides @returns {QuorumState} */
-function divided(quorumState, sides) {
-  const { network } = quorumState;
-  return { ...quorumState, network: { ...network, groups: dividedGroups(network, sides) } };
+/** @param {Preview} preview */
+function verdictOn(preview) {
+  return `${countOf(preview)}: ${preview.holds ? "still a quorum" : "no quorum"}.`;
 }
 
 /** @param {string} brief @param {string} text @returns {Consequence} */
@@ -86,10 +79,15 @@ function harmless(brief, text) {
   return { brief, text, loses: false };
 }
 
-/** The effect of a partition into these groups. @param {QuorumState} quorumState @param {string[][]} groups */
-export function describePartition(quorumState, groups) {
+/**
+ * The effect of a partition into these groups.
+ *
+ * @param {string[][]} groups
+ * @param {Preview} [preview]  Missing until the server has answered.
+ */
+export function describePartition(groups, preview) {
   if (groups.some((group) => !group.length)) return "draw between the nodes";
   const sides = groups.map((group) => group.join(" ")).join(" ✂ ");
-  const left = divided(quorumState, groups);
-  return `${sides}: ${hasQuorum(left) ? `${bestReach(left).join(" ")} have a quorum` : "no side has a quorum"}`;
+  if (!preview) return sides;
+  return `${sides}: ${preview.holds ? `${preview.connected.join(" ")} have a quorum` : "no side has a quorum"}`;
 }

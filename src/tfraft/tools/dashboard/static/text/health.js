@@ -1,43 +1,40 @@
 /** The health of the cluster in one line.
  *
- * @import {QuorumState} from "../model/quorum.js"
+ * @import {Layout} from "../view/scene.js"
  * @import {Violation} from "../model/types.js"
  * @import {Status} from "../server/status.js"
  */
 
-import { areLinked, bestReach, hasQuorum, isFaulty, majority, toleratedLosses } from "../model/quorum.js";
+import { areLinked, isFaulty } from "../model/network.js";
 
 /**
  * The cluster's own status, if the picture shows the same leader. If the picture shows another moment (the past, a
- * recording, or an election in slow motion), the line describes that. Only the cluster itself decides whether it is
- * healthy.
+ * recording, or an election in slow motion), the line says who runs in it. Only the cluster itself decides whether
+ * it is healthy, has a quorum, or can lose a node.
  *
  * @param {Status | null} now  Null if the page does not show the present.
- * @param {QuorumState} quorumState  As shown in the picture.
+ * @param {Layout} layout  As shown in the picture.
  * @param {string | null} leader  The leader in the picture.
  * @param {Violation | null} [violation]  The rule broken by then in a simulation.
  * @returns {{well: boolean, sentence: string}}
  */
-export function healthOf(now, quorumState, leader, violation = null) {
+export function healthOf(now, layout, leader, violation = null) {
   if (violation)
     return { well: false, sentence: violation.node ? `${violation.node} violates a rule` : "a rule is violated" };
   if (now && now.leader === leader) return { well: now.healthy, sentence: now.sentence };
-  return { well: hasQuorum(quorumState) && leader !== null, sentence: inPicture(quorumState, leader) };
+  const { voters, running, network } = layout;
+  const well = leader !== null && voters.every((id) => running.includes(id)) && !isFaulty(network);
+  return { well, sentence: inPicture(layout) };
 }
 
-/** @param {QuorumState} quorumState @param {string | null} leader */
-function inPicture(quorumState, leader) {
-  const { voters, running, network } = quorumState;
+/** @param {Layout} layout */
+function inPicture({ voters, running, network }) {
   if (!voters.length) return "no cluster yet";
-  const reached = bestReach(quorumState).filter((id) => voters.includes(id)).length;
-  const areUp = voters.filter((id) => running.includes(id)).length === reached;
-  const who = `${reached} of ${voters.length} ${areUp ? "run" : "reach each other"}`;
-  if (!hasQuorum(quorumState)) return `no quorum: ${who}, ${majority(voters.length)} are needed`;
-  const isCut = areUp && running.some((one) => running.some((other) => !areLinked(network, one, other)));
-  const state = `${leader ? "" : "electing · "}${who}${isCut ? ", but a link is cut" : ""}`;
-  // What delays and lost messages allow depends on the election timeout, which a trace does not have.
-  if (isFaulty({ ...network, groups: [], cuts: [] })) return `${state} · with injected faults`;
-  return `${state} · can lose ${toleratedLosses(quorumState, leader) || "none"}`;
+  const up = voters.filter((id) => running.includes(id));
+  const count = `${up.length} of ${voters.length} run`;
+  const cut = up.flatMap((one, row) => up.slice(0, row).filter((other) => !areLinked(network, one, other))).length;
+  if (cut) return `${count}, but ${cut === 1 ? "a link is" : `${cut} links are`} cut`;
+  return isFaulty({ ...network, groups: [], cuts: [] }) ? `${count} · with injected faults` : count;
 }
 
 /**

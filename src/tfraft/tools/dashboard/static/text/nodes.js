@@ -3,7 +3,6 @@
  * @import {Node, Part} from "../model/types.js"
  */
 
-import { majority } from "../model/quorum.js";
 import { formatNumber } from "./format.js";
 
 /** A student's node may not show all of its state, and a node that was not traced has not. @param {Node} node @param {Part} part */
@@ -43,13 +42,13 @@ export function voteOf({ id, voted_for }) {
 function countOf(node) {
   const count = node.votes.length;
   const noun = node.role === "candidate" ? "vote" : "pre-vote";
-  return `${count} ${noun}${count === 1 ? "" : "s"}, needs ${neededBy(node)}`;
+  const votes = `${count} ${noun}${count === 1 ? "" : "s"}`;
+  return node.to_elect?.length ? `${votes}, needs ${describeSizes(node.to_elect)}` : votes;
 }
 
-/** The votes that win an election. A joint configuration needs a majority of both lists (§4.3). @param {Node} node */
-function neededBy({ voters, old_voters }) {
-  if (!old_voters.length) return `${majority(voters.length)}`;
-  return `${majority(old_voters.length)} old and ${majority(voters.length)} new`;
+/** The size of a quorum. A joint configuration has one for the old and one for the new voters (§4.3). @param {number[]} sizes */
+function describeSizes([first, second]) {
+  return second === undefined ? `${first}` : `${first} old and ${second} new`;
 }
 
 /**
@@ -85,18 +84,18 @@ const PAUSED = [
 
 /** @param {Node} node @param {boolean} isManual @returns {[string, string]} */
 function doing(node, isManual) {
-  const quorum = majority(node.voters.length);
+  const { to_elect = [], to_commit = [] } = node;
   switch (node.role) {
     case "leader":
-      if (!node.voters.length) return ["It accepts all writes, and sends them to the others.", "§3.5"];
+      if (!to_commit.length) return ["It accepts all writes, and sends them to the others.", "§3.5"];
       return [
-        `It accepts all writes, and sends them to the others. Once an entry of its own term is on ${quorum} of ${node.voters.length} disks, it is committed, with all before it.`,
+        `It accepts all writes, and sends them to the others. Once an entry of its own term is on ${describeSizes(to_commit)}${to_commit.length > 1 ? "" : ` of ${node.voters.length}`} disks, it is committed, with all before it.`,
         "§3.5",
       ];
     case "candidate":
-      if (!node.voters.length) return ["It has no leader, and requests votes.", "§3.4"];
+      if (!to_elect.length) return ["It has no leader, and requests votes.", "§3.4"];
       return [
-        `It has no leader, and requests votes: it ${shows(node, "votes") ? `has ${node.votes.length}, and ` : ""}needs ${neededBy(node)}.`,
+        `It has no leader, and requests votes: it ${shows(node, "votes") ? `has ${node.votes.length}, and ` : ""}needs ${describeSizes(to_elect)}.`,
         "§3.4",
       ];
     case "pre-candidate":

@@ -5,11 +5,11 @@
  * @import {Scene} from "./scene.js"
  */
 
-import { isFaulty, majority } from "../model/quorum.js";
+import { isFaulty } from "../model/network.js";
 import { leaderOf } from "../model/world.js";
 import { faultActions } from "../server/actions.js";
 import { arrange, change, make, singleClick } from "./dom.js";
-import { quorumStateOf } from "./scene.js";
+import { layoutOf } from "./scene.js";
 
 const LEADER_FAULTS = ["kill", "partition"];
 const REMEDIES = ["start", "resume"];
@@ -57,7 +57,7 @@ export class ClusterActionView {
     void this.runner.run(
       ["POST", "v1/nodes", {}],
       "Add a node",
-      `It catches up as a learner, then becomes a voter: ${voters} voters, quorum ${majority(voters)}.`,
+      `It catches up as a learner, then becomes one of ${voters} voters.`,
     );
   }
 
@@ -67,7 +67,7 @@ export class ClusterActionView {
     change(this.place, "hidden", !status || !present);
     if (!status || !present) return;
     this.#status = status;
-    this.#voters = quorumStateOf(scene).voters.length;
+    this.#voters = layoutOf(scene).voters.length;
     this.runner.confirmsAll = !status.can_break;
     change(this.add, "hidden", !this.runner.offered.has("POST /v1/nodes"));
     change(this.heal, "disabled", !isFaulty(network));
@@ -77,19 +77,20 @@ export class ClusterActionView {
   }
 
   /** @param {Scene} scene @param {Status} status */
-  #showFaults(scene, { can_break, leader, nodes }) {
+  #showFaults(scene, { can_break, is_manual, leader, nodes, previews, quorum }) {
     const buttons = can_break ? this.runner.faultButtons : [];
-    const situation = { quorumState: quorumStateOf(scene), leader };
+    const common = { layout: layoutOf(scene), hasQuorum: quorum.holds, leader, isManual: is_manual };
+    const situationOf = (/** @type {string} */ node) => ({ ...common, node, previews: previews[node] });
     // The picture is in slow motion, so it may still show an earlier leader.
     const target = nodes.find(({ id }) => id === leader && id === leaderOf(scene.world)?.id);
     this.#actions.clear();
     for (const button of buttons.filter(({ name }) => LEADER_FAULTS.includes(name))) {
-      const action = target && faultActions([button], { ...situation, node: target.id }, target.state)[0];
+      const action = target && faultActions([button], situationOf(target.id), target.state)[0];
       this.#actions.set(`${button.label} the leader`, action);
     }
     const remedies = buttons.filter(({ name }) => REMEDIES.includes(name));
     for (const { id, state } of nodes) {
-      const [action] = faultActions(remedies, { ...situation, node: id }, state);
+      const [action] = faultActions(remedies, situationOf(id), state);
       if (action) this.#actions.set(`${action.label} ${id}`, action);
     }
     arrange(

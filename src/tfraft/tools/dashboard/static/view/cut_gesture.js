@@ -1,9 +1,11 @@
 /** Cutting links with the pointer: a line between two nodes cuts their link, or slows it with Shift; a line across the
  * picture partitions the cluster.
  *
+ * @import {Preview} from "../server/status.js"
  * @import {Point, Ring} from "./ring.js"
  */
 
+import { describePartition } from "../text/consequences.js";
 import { change, draw, make, write } from "./dom.js";
 import { nodeAt, sides } from "./ring.js";
 
@@ -11,7 +13,7 @@ import { nodeAt, sides } from "./ring.js";
  * @typedef {object} CutHandlers
  * @property {(one: string, other: string, isSlowed: boolean) => void} link  Cut the link, or only slow it down.
  * @property {(groups: [string[], string[]]) => void} groups
- * @property {(groups: [string[], string[]]) => string} describe  Describe the effect of this partition.
+ * @property {(groups: [string[], string[]]) => Promise<Preview | undefined>} preview  Ask for the effect of this partition.
  */
 
 /** Minimum length of a line; anything shorter is a click. */
@@ -22,6 +24,8 @@ export class CutGesture {
   #allowed = false;
   /** @type {{start: Point, from: string | null} | null} */
   #drawing = null;
+  /** The groups that the line divides, and their effect once it is known. @type {{sides: string, preview?: Preview} | null} */
+  #asked = null;
   #line = draw("line", { class: "cut-line" });
   #preview = make("p", { class: "cut-preview", hidden: true });
 
@@ -81,7 +85,20 @@ export class CutGesture {
       const to = nodeAt(ring, end);
       return to && to !== from ? `${isSlowed ? "slow" : "cut"} ${from} – ${to}` : "to another node …";
     }
-    return this.cuts.describe(sides(ring.places, start, end));
+    const groups = sides(ring.places, start, end);
+    if (this.#asked?.sides !== JSON.stringify(groups)) void this.#ask(groups);
+    return describePartition(groups, this.#asked?.preview);
+  }
+
+  /** Show the effect of these groups, unless the line has moved on meanwhile. @param {[string[], string[]]} groups */
+  async #ask(groups) {
+    const asked = { sides: JSON.stringify(groups) };
+    this.#asked = asked;
+    if (groups.some((group) => !group.length)) return;
+    const preview = await this.cuts.preview(groups).catch(() => undefined); // The sides are then shown alone.
+    if (this.#asked !== asked) return;
+    this.#asked.preview = preview;
+    write(this.#preview, describePartition(groups, preview));
   }
 
   /** @param {PointerEvent} event */
@@ -100,6 +117,7 @@ export class CutGesture {
 
   #hide() {
     this.#drawing = null;
+    this.#asked = null;
     change(this.#line, "visibility", "hidden");
     change(this.#preview, "hidden", true);
   }

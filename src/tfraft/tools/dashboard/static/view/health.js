@@ -14,7 +14,7 @@ import { leaderOf } from "../model/world.js";
 import { formatCount, formatDuration, hueOf } from "../text/format.js";
 import { healthOf, silenceOf } from "../text/health.js";
 import { byId, change, make, write } from "./dom.js";
-import { quorumStateOf } from "./scene.js";
+import { layoutOf } from "./scene.js";
 
 /** Data older than this are marked as outdated. */
 const OLD_AFTER_S = 3.5;
@@ -40,7 +40,7 @@ export class HealthView {
   show(scene, { age, rate, isDisconnected, hasEnded }, isRecorded) {
     const leader = leaderOf(scene.world);
     const status = scene.present ? scene.status : null;
-    const { well, sentence } = healthOf(status, quorumStateOf(scene), leader?.id ?? null, scene.world.violation);
+    const { well, sentence } = healthOf(status, layoutOf(scene), leader?.id ?? null, scene.world.violation);
     const isSilent = age !== null && age > OLD_AFTER_S;
     const isOld = (isSilent || isDisconnected || hasEnded) && scene.player.live;
     change(document.body, "data-old", isOld);

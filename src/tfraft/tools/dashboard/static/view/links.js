@@ -5,7 +5,7 @@
  * @import {Point, Ring} from "./ring.js"
  */
 
-import { areLinked, canReach } from "../model/quorum.js";
+import { areLinked, canReach } from "../model/network.js";
 import { formatNumber } from "../text/format.js";
 import { arrange, change, draw, write } from "./dom.js";
 import { laneOf } from "./ring.js";

@@ -10,7 +10,7 @@
  */
 
 import { inTransitAt, isHeartbeat } from "../model/messages.js";
-import { canReach } from "../model/quorum.js";
+import { canReach } from "../model/network.js";
 import { hueOf } from "../text/format.js";
 import { isRefusal, labelOf, describeMessage, signOf } from "../text/messages.js";
 import { arrange, change, draw, write } from "./dom.js";

@@ -7,7 +7,7 @@
 import { leaderOf } from "../model/world.js";
 import { adminActions, faultActions } from "../server/actions.js";
 import { arrange, change, make, singleClick, write } from "./dom.js";
-import { quorumStateOf } from "./scene.js";
+import { layoutOf } from "./scene.js";
 
 /** A button for each action, with its effect. Actions that would lose the quorum must be unlocked first. */
 export class NodeActionView {
@@ -44,7 +44,9 @@ export class NodeActionView {
     if (!about || !status || !present) return;
     const leader = leaderOf(world)?.id ?? null;
     const situation = {
-      quorumState: quorumStateOf(scene),
+      layout: layoutOf(scene),
+      hasQuorum: status.quorum.holds,
+      previews: status.previews[about.id],
       leader,
       node: about.id,
       isManual: status.is_manual,

@@ -5,10 +5,11 @@
  * @import {Scene, Selection} from "./scene.js"
  */
 
-import { dividedGroups } from "../model/quorum.js";
+import { dividedGroups } from "../model/network.js";
+import { ask } from "../server/api.js";
+import { describePartition } from "../text/consequences.js";
 import { RecordedSession } from "../model/session.js";
 import { leaderOf, serversIn } from "../model/world.js";
-import { describePartition } from "../text/consequences.js";
 import { byName } from "../text/format.js";
 import { ActionRunner } from "./action_runner.js";
 import { ForkBanner, PaceBanner } from "./banners.js";
@@ -24,7 +25,6 @@ import { LogView } from "./logs.js";
 import { MoreControls } from "./more_controls.js";
 import { NodeActionView } from "./node_actions.js";
 import { PlaybackView } from "./playback.js";
-import { quorumStateOf } from "./scene.js";
 import { TimelineView } from "./timeline.js";
 
 const SLOW_LINK_MS = 200;
@@ -61,9 +61,9 @@ export class Page {
         void this.runner.run(
           ["POST", "v1/network:partition", { groups: dividedGroups(this.#scene?.network ?? {}, groups) }],
           "Partition the cluster",
-          this.#describePartition(groups),
+          describePartition(groups),
         ),
-      describe: (groups) => this.#describePartition(groups),
+      preview: (groups) => ask("POST", "v1/network:preview", { groups }),
     });
     this.client = new CommandLineView(byId("client"), this.runner);
     /** @type {{show: (scene: Scene) => void}[]} */
@@ -121,11 +121,6 @@ export class Page {
     this.more.show(scene, { isRecorded, hasSelection: this.selection !== null });
     this.health.show(scene, connection, isRecorded);
     for (const part of this.parts) part.show(scene);
-  }
-
-  /** @param {string[][]} groups */
-  #describePartition(groups) {
-    return this.#scene ? describePartition(quorumStateOf(this.#scene), groups) : "";
   }
 }
 

@@ -3,7 +3,6 @@
  * @import {History} from "../model/history.js"
  * @import {Network, Node, TrackedMessage, World} from "../model/types.js"
  * @import {Player} from "../model/player.js"
- * @import {QuorumState} from "../model/quorum.js"
  * @import {Status} from "../server/status.js"
  *
  * @typedef {{kind: "node", id: string}
@@ -11,6 +10,11 @@
  *   | {kind: "entry", node: string, index: number, term: number}} Selection
  *
  * @typedef {{index: number, term: number, error: string}} Refusal  An entry whose command the store has refused.
+ *
+ * @typedef {object} Layout
+ * @property {string[]} voters
+ * @property {string[]} running
+ * @property {Network} network
  *
  * @typedef {object} Scene
  * @property {History} history
@@ -33,8 +37,8 @@
 
 import { leaderOf, membersIn } from "../model/world.js";
 
-/** The voters, the running nodes and the network at this moment. @param {Scene} scene @returns {QuorumState} */
-export function quorumStateOf({ ids, world, network, status, present }) {
+/** The voters, the running nodes and the network at this moment. @param {Scene} scene @returns {Layout} */
+export function layoutOf({ ids, world, network, status, present }) {
   const nodes = ids.map((id) => world.nodes[id]).filter((node) => node !== undefined);
   const latest = leaderOf(world) ?? nodes.reduce((best, node) => (node.term > best.term ? node : best), nodes[0]);
   const states = new Map(present ? status?.nodes.map((node) => [node.id, node.state]) : []);
@@ -44,7 +48,6 @@ export function quorumStateOf({ ids, world, network, status, present }) {
   return {
     // Until a configuration is known, all nodes are treated as voters.
     voters: latest?.voters.length ? latest.voters : ids,
-    old_voters: latest?.old_voters ?? [],
     running: running.map((node) => node.id),
     network,
   };
