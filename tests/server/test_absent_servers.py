@@ -28,7 +28,7 @@ from tfraft.server.node_host import HostSettings, start_hosted_node
 from tfraft.support.system.sockets import hold_port
 from tfraft.tools.doctor.facts_from_addresses import FactCollector
 from tfraft.tools.doctor.facts_from_cluster import facts_of
-from tfraft.tools.doctor.quorum import working_voters
+from tfraft.tools.doctor.quorum import no_spare
 from tfraft.tools.doctor.rules import examine
 
 pytestmark = pytest.mark.ci
@@ -182,4 +182,4 @@ async def test_doctor_counts_a_voter_that_refuses_only_us():
         facts = await facts_of(cluster)
     follower = next(name for name in facts.cluster.statuses if name != facts.cluster.leader.server_id)
     del facts.cluster.statuses[follower]
-    assert follower in working_voters(replace(facts, refused=(follower,)))
+    assert list(no_spare(replace(facts, refused=(follower,)))) == []
