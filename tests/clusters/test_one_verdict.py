@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from tests.support.changed_core import drop_election_restriction, let_half_commit, let_half_elect
+from tests.support.systems import TAKES_SECONDS
 from tfraft import open_cluster
 from tfraft.clusters.directing import quorum_of
 from tfraft.clusters.health import describe_health, quorum_after_removal
@@ -13,7 +14,7 @@ from tfraft.tools.doctor.facts_from_cluster import facts_of
 from tfraft.tools.doctor.rules import examine
 from tfraft.trace.reported_state import quorum_sizes
 
-pytestmark = pytest.mark.virtual_time
+pytestmark = [pytest.mark.virtual_time, *TAKES_SECONDS]
 
 
 def manual(nodes):
