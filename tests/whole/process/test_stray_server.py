@@ -110,7 +110,8 @@ def test_stray_does_not_replace_the_good_backup(site):
     backup = site.path / "backup"
     assert site.tf_raft("backup", str(backup), at="n2").returncode == 0
     good = backup.read_bytes()
-    assert "there is no backup: n1: n1 refuses backups" in site.tf_raft("backup", str(backup), at="n1").stderr
+    assert "is the backup of another cluster" in site.tf_raft("backup", str(backup), at="n1").stderr
+    assert "there is no backup: n1: n1 refuses backups" in site.tf_raft("backup", f"{backup}-2", at="n1").stderr
     assert backup.read_bytes() == good
 
 
