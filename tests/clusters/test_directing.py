@@ -11,6 +11,7 @@ from tests.support.recorder import DEADLINE_S
 from tests.support.systems import TAKES_SECONDS
 from tfraft import open_cluster
 from tfraft.clusters import health
+from tfraft.clusters.health_requests import request_health
 from tfraft.clusters.local.client_port import ClientPort
 from tfraft.clusters.local.fork import Fork
 from tfraft.errors import Refused, SettingError, Unavailable
@@ -224,7 +225,7 @@ async def test_script_behind_an_open_entry_is_refused_for_good(cluster):
 @directed()
 async def test_hold_is_named_wherever_it_keeps_a_write_waiting(cluster):
     await cluster.inject("hold", "n1", amount=2)
-    found = await health.request_health(cluster)
+    found = await request_health(cluster)
     assert health.describe_health(health.quorum_in(found)).startswith("entries held back from index 2")
     assert [diagnosis.what for diagnosis in examine(await facts_of(cluster))] == ["Writes wait."]
     with pytest.raises(Unavailable, match="held back from index 2 on: HEAL"):
@@ -235,7 +236,7 @@ async def test_hold_is_named_wherever_it_keeps_a_write_waiting(cluster):
 async def test_cut_between_two_voters_is_counted(nodes, summary):
     async with open_cluster("memory", nodes, manual=True) as cluster:
         await cluster.cut("n1", "n3")
-        found = await health.request_health(cluster)
+        found = await request_health(cluster)
     state, _, losses = health.describe_health(health.quorum_in(found)).split(" · ")
     assert (state, losses) == ("degraded", summary)
 

@@ -8,7 +8,7 @@ from tests.support.hosted import CLUSTER, Hosted
 from tfraft import Refused, aconnect
 from tfraft.adapters.network.grpc.server import connector
 from tfraft.client.sending.routing import ClusterClient
-from tfraft.clusters import health
+from tfraft.clusters.health_requests import request_health
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.config import IN_PROCESS
 from tfraft.core.configuration import Configuration
@@ -36,7 +36,7 @@ async def with_foreign_server_at_n3(name):
 async def test_leader_of_another_cluster_is_not_mistaken_for_the_own_leader():
     for name in ("n3", "x1"):
         async with with_foreign_server_at_n3(name) as (ours, leader), RemoteCluster(ours.addresses) as cluster:
-            now = await health.request_health(cluster)
+            now = await request_health(cluster)
             assert now.leader is not None
             assert (now.leader.server_id, now.configuration.ids, now.statuses["n3"]) == (
                 leader,

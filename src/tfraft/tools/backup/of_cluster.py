@@ -4,7 +4,7 @@ from collections.abc import AsyncGenerator
 
 from tfraft.adapters.state.backup_file import Backup
 from tfraft.clusters.cluster import Cluster
-from tfraft.clusters.health import request_health
+from tfraft.clusters.health_requests import request_health
 from tfraft.errors import Unavailable
 from tfraft.server.health.cluster_status import ClusterStatus
 from tfraft.tools.backup.backup_stream import backup_bytes, followers_first, read_description

@@ -7,6 +7,7 @@ from typing import Final
 from tfraft.clusters import health
 from tfraft.clusters.cluster import Cluster, Member
 from tfraft.clusters.health import ClusterHealth, Quorum
+from tfraft.clusters.health_requests import request_health
 from tfraft.core.configuration import ServerId
 from tfraft.core.entry import EntryKind
 from tfraft.node.reporting.status import KIND_NAMES, LogEntry, NodeStatus
@@ -32,7 +33,7 @@ _KIND_BY_NAME: Final = {name: kind for kind, name in KIND_NAMES.items() if kind 
 
 async def status(cluster: Cluster, name: str, *, can_fork: bool) -> StatusDocument:
     """The cluster and all its nodes; takes about a second if one does not answer."""
-    cluster_health = await health.request_health(cluster)
+    cluster_health = await request_health(cluster)
     nodes = [_node(member, cluster_health.statuses[member.server_id]) for member in cluster_health.members]
     previews = {node.id: _previews(cluster_health, node.id) for node in nodes}
     return StatusDocument(_cluster(cluster, name, cluster_health, can_fork), nodes, previews)
@@ -42,7 +43,7 @@ async def partition_preview(cluster: Cluster, groups: list[list[ServerId]]) -> P
     """The quorum if the network were divided further into these groups. Raises `RequestRefused` for an unknown node."""
     for server_id in chain.from_iterable(groups):
         find_member(cluster, server_id)
-    return _preview(health.quorum_after_partition(await health.request_health(cluster), groups))
+    return _preview(health.quorum_after_partition(await request_health(cluster), groups))
 
 
 async def node(cluster: Cluster, server_id: ServerId) -> NodeDocument:

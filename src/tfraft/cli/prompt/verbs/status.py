@@ -9,6 +9,7 @@ from tfraft.cli.output.answers import Output, Table, TableRow
 from tfraft.clusters import health
 from tfraft.clusters.cluster import Member, MemberStatuses, NodeState
 from tfraft.clusters.health import SILENT_S, ClusterHealth
+from tfraft.clusters.health_requests import query_while, request_health
 from tfraft.node.reporting.status import NodeStatus, PeerStatus
 from tfraft.server.config.addresses import OFF, host_of, is_loopback, port_of
 from tfraft.server.health.cluster_status import (
@@ -68,9 +69,9 @@ async def _after_entries_in_flight(cluster: MemberStatuses) -> tuple[ClusterHeal
 
     While clients write, every follower lacks the newest entries most of the time. So a follower counts as behind only
     if it has not reached that index an election timeout later."""
-    first = await health.request_health(cluster)
+    first = await request_health(cluster)
     # A node that has just failed seems to be merely out of our reach, until the others notice.
-    first = await health.query_while(cluster, first, lambda current: bool(current.out_of_reach), _NOTICED_WITHIN_S)
+    first = await query_while(cluster, first, lambda current: bool(current.out_of_reach), _NOTICED_WITHIN_S)
     if first.leader is None:
         return first, 0
     goal_index = first.leader.last_index
@@ -85,7 +86,7 @@ async def _after_entries_in_flight(cluster: MemberStatuses) -> tuple[ClusterHeal
         return False
 
     limit_s = min(first.leader.election_timeout_s, SILENT_S)
-    return await health.query_while(cluster, first, is_any_behind, limit_s), goal_index
+    return await query_while(cluster, first, is_any_behind, limit_s), goal_index
 
 
 def _reached_index(status: NodeStatus, peer: PeerStatus) -> int:
