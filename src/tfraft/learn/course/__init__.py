@@ -23,7 +23,7 @@ check_process
 live/       a running cluster with the student's functions, for the prompt and the dashboard
 files/      what students start with, and a solution for each step
 
-A student begins each step of the course with a starter file. A *scene* is a scripted situation, for which the check
+A student begins each step of the course with a starter file. Its scenes are scripted situations, for which the check
 runs a cluster once or several times. The check enforces the rules of the step, on which the guarantees of Raft depend.
 It reports a broken rule as a mistake, with the harm that it does to the cluster: two leaders, a lost write, or no
 progress.
