@@ -8,6 +8,7 @@ import pytest
 
 from tests.project.docs.blocks import the_block
 from tests.support.project import ROOT
+from tests.support.systems import needs_unix
 from tfraft.cli.app import run
 from tfraft.learn.museum.registry import EXHIBITS
 from tfraft.learn.scenes import scene_of_bug, shipped_scenes
@@ -68,6 +69,25 @@ def test_at_a_terminal_a_slip_does_not_end_the_scene(scene, monkeypatch):
     assert (code, error.count("error: ")) == (0, 1)
     assert "elect SERVER" in output
     assert "a  leader" in output
+
+
+@pytest.mark.process
+@needs_unix("it uses a pseudo-terminal")
+def test_ctrl_c_drops_only_the_line_that_is_being_typed(tmp_path):
+    import pexpect
+
+    with pexpect.spawn(sys.executable, ["-m", "tfraft", "scene", "--trace", "typed.trace"], timeout=120) as child:
+        child.expect_exact("scene> ")
+        child.send("clu")
+        child.expect_exact("clu")
+        child.sendintr()
+        child.expect_exact("scene> ")
+        child.sendline("cluster a")
+        child.expect_exact("a  follower")
+        child.sendline("exit")
+        child.expect_exact("# No harm in this scene.")
+        child.expect(pexpect.EOF)
+    assert (tmp_path / "typed.trace").exists()
 
 
 def test_comment_cannot_control_the_terminal(scene, tmp_path):
