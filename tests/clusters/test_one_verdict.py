@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.support.changed_core import drop_election_restriction, let_half_commit, let_half_elect
+from tests.support.changed_core import drop_election_restriction, edit_election, let_half_commit, let_half_elect
 from tests.support.systems import TAKES_SECONDS
 from tfraft import open_cluster
 from tfraft.clusters.directing import quorum_of
@@ -69,6 +69,58 @@ async def test_timeout_reports_a_second_leader_of_one_term(monkeypatch):
         await cluster.time_out("n2")
         assert (await cluster.time_out("n3")).startswith("n3 timed out, and leads term 2.")
         await cluster.settle()
+
+
+async def test_refusal_names_the_log_if_the_rule_of_one_vote_is_deleted(monkeypatch):
+    edit_election(monkeypatch, "on_request_vote", "and raft.voted_for in (None, request.candidate_id)", "")
+    async with manual(3) as cluster:
+        await cluster.partition([["n3"]])
+        await cluster.time_out("n2")
+        await cluster.partition([["n2"]])
+        events = []
+        cluster.observe(lambda event: events.append(event.text))
+        said = await cluster.time_out("n3")
+    assert "n1: refused, already voted for n2, and with a more recent log (entry 2 of term 2)." in said
+    assert "n1 refuses n3: it has voted for n2 in term 2, and its own log is ahead" in events
+
+
+async def test_event_does_not_call_a_log_up_to_date_that_is_behind(monkeypatch):
+    drop_election_restriction(monkeypatch)
+    async with manual(3) as cluster:
+        await cluster.partition([["n3"]])
+        await cluster.execute_on("n1", ["SET", "x", "1"])
+        await cluster.partition([["n1"]])
+        await cluster.inject("hold", "n3", amount=2)
+        events = []
+        cluster.observe(lambda event: events.append(event.text))
+        await cluster.time_out("n3")
+    assert "n2 votes for n3 in term 2 (although its log is behind)" in events
+
+
+async def test_timeout_shows_a_refusal_that_the_candidate_counts(monkeypatch):
+    edit_election(monkeypatch, "count_vote", "reply.vote_granted and ", "")
+    async with manual(3) as cluster:
+        await cluster.partition([["n1"], ["n2"]])
+        await cluster.time_out("n2")
+        await cluster.partition([["n1"]])
+        said = await cluster.time_out("n3")
+    assert "Votes: n3 (1 of 3). n1: not reached. n2: refused, already voted for n2, but n3 counts it as a vote." in said
+
+
+async def test_timeout_does_not_wait_for_a_refusal_that_is_never_sent(monkeypatch):
+    edit_election(monkeypatch, "on_request_vote", "raft.replies.append(", "granted and raft.replies.append(")
+    async with manual(3) as cluster:
+        await cluster.partition([["n3"]])
+        await cluster.execute_on("n1", ["SET", "x", "1"])
+        await cluster.partition([["n1"]])
+        assert (await cluster.time_out("n3")).endswith("n1: not reached. n2: no reply.")
+
+
+async def test_election_without_an_end_names_the_candidate_that_counts_no_vote(monkeypatch):
+    async with manual(3) as cluster:
+        edit_election(monkeypatch, "count_vote", "reply.vote_granted and ", "False and ")
+        with pytest.raises(Unavailable, match="n1 n2: voted, but n3 has not counted it"):
+            await cluster.time_out("n3", timeout_s=0.5)
 
 
 async def test_timeout_does_not_wait_for_a_voter_that_has_left():
@@ -170,3 +222,12 @@ async def test_doctor_advises_heal_if_only_a_partition_prevents_a_quorum():
     async with manual(3) as cluster:
         await cluster.partition([["n1"], ["n2"]])
         assert (await diagnoses(cluster))["no-quorum"].remedy == "Type HEAL."
+
+
+async def test_doctor_names_the_direction_of_a_cut_from_the_leader():
+    async with manual(3) as cluster:
+        await cluster.cut("n2", "n3")
+        await cluster.time_out("n2")
+        await asyncio.sleep(5)  # Of virtual time, so that n3 counts as silent.
+        found = (await diagnoses(cluster))["cut-off"]
+    assert (found.why, found.remedy) == ("Injected faults lose the messages from n2 to n3.", "Type HEAL.")

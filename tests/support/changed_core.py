@@ -1,6 +1,8 @@
 """Changes that students make to the core, for the nodes of this process."""
 
-from tfraft.core import configuration
+import inspect
+
+from tfraft.core import configuration, election
 
 
 def let_half_commit(monkeypatch):
@@ -21,3 +23,12 @@ def let_half_elect(monkeypatch):
 def drop_election_restriction(monkeypatch):
     """Voters no longer look at the log of a candidate."""
     monkeypatch.setattr("tfraft.core.log.Log.is_up_to_date", lambda *_: True)
+
+
+def edit_election(monkeypatch, function, old, new):
+    """Replace a text in a function of `election.py`."""
+    source = inspect.getsource(getattr(election, function))
+    assert old in source
+    edited = {}
+    exec(source.replace(old, new), vars(election), edited)  # noqa: S102
+    monkeypatch.setattr(election, function, edited[function])

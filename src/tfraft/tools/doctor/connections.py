@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from tfraft.clusters.health import are_connected, can_arrive
 from tfraft.core.configuration import ServerId
 from tfraft.server.health.setup_problems import certificate_remedy
 from tfraft.tools.doctor.diagnosis import Diagnosis, Severity
@@ -23,6 +24,9 @@ def cut_off(facts: Facts) -> Iterator[Diagnosis]:
             continue
         if server not in facts.cluster.statuses or facts.connected(server, leader.server_id):
             continue
+        if not are_connected(facts.network, server, leader.server_id):
+            yield _cut_by_user(facts, server, leader.server_id)
+            continue
         what, why = _describe_silence(facts, server, leader.server_id)
         yield Diagnosis(
             "cut-off",
@@ -35,6 +39,22 @@ def cut_off(facts: Facts) -> Iterator[Diagnosis]:
             "tf-raft update.",
             (server, leader.server_id),
         )
+
+
+def _cut_by_user(facts: Facts, server: ServerId, leader: ServerId) -> Diagnosis:
+    """Injected faults are known. The last messages would mislead: a follower that gets none also sends none."""
+    directions = [(leader, server), (server, leader)]
+    lost = [
+        f"from {source} to {target}" for source, target in directions if not can_arrive(facts.network, source, target)
+    ]
+    return Diagnosis(
+        "cut-off",
+        Severity.WARNING,
+        f"{server} is running, but is cut off from the leader {leader}.",
+        f"Injected faults lose the messages {' and '.join(lost)}.",
+        "Type HEAL.",
+        (server, leader),
+    )
 
 
 def _describe_silence(facts: Facts, server: ServerId, leader: ServerId) -> tuple[str, str]:
