@@ -128,7 +128,9 @@ class Project:
                 spec = replace(self._compose.service(name), command=[program, *args])
                 assert self._machine.start(spec).exit_code() == 0
             case ("mv", old, new):
-                (self._directory / old).replace(self._directory / new)
+                subprocess.run(
+                    ["sh", "-c", f'mv "{old}" "{new}"'], cwd=self._directory, check=True
+                )  # It may have a date.
             case ("tf-raft", *args):
                 subprocess.run([sys.executable, "-m", "tfraft", *args], cwd=self._directory, check=True)
             case _:
@@ -145,7 +147,8 @@ def test_backup_is_restored_as_documented(tmp_path: Path) -> None:
         assert project.running["n1"].run("tf-raft", "prompt", script="SET a saved\n").stdout == "OK\n"
         project.follow(the_block("docs/deploy.md", "(umask 077; docker").text)
         assert project.running["n1"].run("tf-raft", "prompt", script="SET a later\n").stdout == "OK\n"
-        project.follow(the_block("docs/deploy.md", "tf-raft restore --check").text)
+        (dated,) = tmp_path.rglob("????-??-??-??????.backup")
+        project.follow(the_block("docs/deploy.md", "tf-raft restore --check").text.replace("monday.backup", dated.name))
         assert project.running["n3"].run("tf-raft", "prompt", script="GET a\n").stdout == "saved\n"
         assert sorted(path.name for path in tmp_path.glob("volumes/*/old-*/n?")) == ["n1", "n2", "n3"]
         wait_until_nothing_is_found(partial(project.running["n1"].run, "tf-raft", "doctor"))
