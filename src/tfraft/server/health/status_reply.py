@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Awaitable
+from copy import copy
 from dataclasses import field
 
 from tfraft.errors import Unavailable
@@ -28,7 +29,8 @@ async def request_status(request: Awaitable[NodeStatus | None]) -> StatusReply:
     try:
         status = await request
     except Unavailable as error:
-        return StatusReply(error=error)
+        # A copy has no traceback. That would keep the gRPC call alive, whose channel then dials on after it is closed.
+        return StatusReply(error=copy(error))
     uncertainty_s = (time.time() - requested_at_s) / 2
     clock_s = status.clock_s if status else 0.0
     return StatusReply(status, clock=ClockReading(clock_s - requested_at_s - uncertainty_s, uncertainty_s))
