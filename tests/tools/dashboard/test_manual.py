@@ -75,7 +75,7 @@ def test_held_entries_neither_travel_nor_are_refused():
             await cluster.inject("hold", "n5", amount=2)
             await cluster.time_out("n5")
             await cluster.execute_on("n5", ["SET", "x", "5"])
-            await page.wait_for_function("tfraftApp.live.history.latest.nodes.n5.last === 3")
+            await page.wait_for_function("() => tfraftApp.live.history.latest.nodes.n5.last === 3")
             assert await page.evaluate(LABELLED_MESSAGES) == []
             assert await page.evaluate(ENTRIES_AND_REFUSALS) == []
             await expect(page.locator(".node[data-node=n5]")).to_have_attribute("data-role", "leader")

@@ -39,7 +39,7 @@ async def loading_slowly(url, files):
         await page.context.route(re.compile(files), network.hold)
         await page.goto(url, wait_until="commit")
         await network.is_asked.wait()
-        await page.wait_for_function("window.tfraftApp")
+        await page.wait_for_function("() => window.tfraftApp")
         await page.clock.fast_forward(TWO_UPDATES_MS)
         yield page, network.is_released
 
