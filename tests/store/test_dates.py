@@ -92,3 +92,8 @@ def test_date_of_a_script_that_has_read_log_time_is_converted_if_it_has_passed_o
     script = f"redis.call({read}) redis.call('SET', 'k', 1, 'EXAT', {date})"
     runner.run(database, [b"EVAL", script.encode(), b"0", b"24"])
     assert registry.run(database, [b"EXPIRETIME", b"k"]) == b":%d\r\n" % expected
+
+
+@pytest.mark.parametrize("date_ms", [10_000, 14_000, 30_000, 90_000])
+def test_date_is_converted_to_log_time_and_back(date_ms):
+    assert AHEAD.to_wall(AHEAD.to_log(date_ms)) == date_ms
