@@ -2,7 +2,6 @@
 
 import time
 from collections.abc import Awaitable
-from copy import copy
 from dataclasses import field
 
 from tfraft.errors import Unavailable
@@ -29,8 +28,9 @@ async def request_status(request: Awaitable[NodeStatus | None]) -> StatusReply:
     try:
         status = await request
     except Unavailable as error:
-        # A copy has no traceback. That would keep the gRPC call alive, whose channel then dials on after it is closed.
-        return StatusReply(error=copy(error))
+        # A traceback would keep the gRPC call alive, whose channel then dials on after it is closed. `copy` would keep
+        # the traceback in a program that uses tblib, as dask does.
+        return StatusReply(error=type(error)(*error.args))
     uncertainty_s = (time.time() - requested_at_s) / 2
     clock_s = status.clock_s if status else 0.0
     return StatusReply(status, clock=ClockReading(clock_s - requested_at_s - uncertainty_s, uncertainty_s))
