@@ -77,8 +77,13 @@ class Lab(Callers):
         machine = self.machines[name]
         if written and machine.writing is not None:
             machine.disk = saved_on(machine.disk, machine.writing)
-        machine.raft = machine.writing = machine.trim = machine.taking = None
-        machine.held, machine.pieces, machine.received = [], [], b""
+        machine.raft = None
+        machine.writing = None
+        machine.trim = None
+        machine.taking = None
+        machine.held = []
+        machine.pieces = []
+        machine.received = b""
         machine.applied = []
         self.waiting[name] = set()
         self.invariants.restarted(name)
@@ -130,12 +135,15 @@ class Lab(Callers):
     def save(self, name: ServerId) -> None:
         """Complete the save in progress on one server, and send the replies that depend on it."""
         machine = self.machines[name]
-        save, held = machine.writing, machine.held
+        save = machine.writing
+        held = machine.held
         assert save is not None, f"{name} saves nothing"
         machine.disk = saved_on(machine.disk, save)
         if machine.trim is not None:
             machine.disk = trimmed(machine.disk, machine.trim)
-        machine.writing, machine.held, machine.trim = None, [], None
+        machine.writing = None
+        machine.held = []
+        machine.trim = None
         self._post_replies(name, held)
         self.raft(name).saved(save.current_term, save.last_index, self.optional_clock(name))
         self.turn(name)
@@ -144,14 +152,16 @@ class Lab(Callers):
 
     def begin_snapshot(self, name: ServerId) -> None:
         """Start a snapshot of the applied entries. It is durable after `finish_snapshot`."""
-        machine, state = self.machines[name], self.raft(name).state
+        machine = self.machines[name]
+        state = self.raft(name).state
         machine.taking = file_of(state.base_at(state.last_applied), machine.applied)
 
     def finish_snapshot(self, name: ServerId) -> None:
         """Make the started snapshot durable. If a later one was received from a leader, that remains the latest."""
         machine = self.machines[name]
         assert machine.taking is not None, f"{name} takes no snapshot"
-        file, machine.taking = machine.taking, None
+        file = machine.taking
+        machine.taking = None
         if machine.latest is not None and machine.latest.snapshot.base.index > file.snapshot.base.index:
             file = machine.latest
         machine.latest = file
@@ -169,8 +179,10 @@ class Lab(Callers):
 
     def write_pieces(self, name: ServerId) -> None:
         """Write the received pieces of a leader's snapshot. A complete one becomes the latest on disk."""
-        machine, raft = self.machines[name], self.raft(name)
-        pieces, machine.pieces = machine.pieces, []
+        machine = self.machines[name]
+        raft = self.raft(name)
+        pieces = machine.pieces
+        machine.pieces = []
         for piece in pieces:
             machine.received = machine.received if piece.offset else b""
             self._check_rule(self._check_piece_is_next, name, piece)
@@ -181,7 +193,8 @@ class Lab(Callers):
         self.turn(name)
 
     def _finish_received(self, name: ServerId, snapshot: Snapshot) -> None:
-        machine, raft = self.machines[name], self.raft(name)
+        machine = self.machines[name]
+        raft = self.raft(name)
         file = File(snapshot, machine.received)
         if zlib.crc32(file.data) != snapshot.checksum:
             raft.snapshot_refused(snapshot)
@@ -349,10 +362,13 @@ class Lab(Callers):
 
     def turn(self, name: ServerId) -> None:
         """Carry out the effects of a server in the order that `Effects` requires."""
-        machine, raft = self.machines[name], self.raft(name)
-        configuration, committed_before = raft.state.configuration, len(self.invariants.committed)
+        machine = self.machines[name]
+        raft = self.raft(name)
+        configuration = raft.state.configuration
+        committed_before = len(self.invariants.committed)
         time_before = raft.state.now
-        rounds_before, was_idle = [*raft.state.reads.open_rounds], is_idle(raft.state)
+        rounds_before = list(raft.state.reads.open_rounds)
+        was_idle = is_idle(raft.state)
         effects = raft.take_effects(self.optional_clock(name))
         if was_idle and raft.state.now == time_before:
             self._check_rule(self._check_turn_is_empty, name, effects)
@@ -366,7 +382,8 @@ class Lab(Callers):
             self._post_replies(name, effects.replies)
         else:
             assert machine.writing is None, f"{name} starts a second save"
-            machine.writing, machine.held = effects.save, effects.replies
+            machine.writing = effects.save
+            machine.held = effects.replies
         if effects.repaired:
             machine.disk = replace(machine.disk, repairing=False)
         machine.pieces.extend(effects.pieces)
