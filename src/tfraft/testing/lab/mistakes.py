@@ -16,7 +16,7 @@ from types import FrameType
 from typing import Final
 
 from tfraft.errors import SettingError
-from tfraft.testing.lab.harm import Harm, Kind
+from tfraft.testing.lab.harm import Harm, HarmKind
 
 PATIENCE_S: Final = 2.0
 """Of processor time, so that a busy machine makes no difference. A call of the core takes microseconds."""
@@ -54,7 +54,7 @@ def exceptions_as_harm() -> Iterator[None]:
         else:
             place = place_of(frames[-1].filename, frames[-1].lineno)
             sentence = f"The lab cannot use the state or the output of the core: {cause} at {place}."
-        raise Harm(Kind.EXCEPTION, sentence) from error
+        raise Harm(HarmKind.EXCEPTION, sentence) from error
 
 
 class _Stuck(BaseException):
@@ -95,7 +95,7 @@ def endless_loops_as_harm() -> Iterator[None]:
     try:
         yield
     except _Stuck:
-        raise Harm(Kind.ENDLESS_LOOP, f"The core is in an endless loop in {place}.") from None
+        raise Harm(HarmKind.ENDLESS_LOOP, f"The core is in an endless loop in {place}.") from None
     finally:
         ended.set()
         watcher.join()
