@@ -11,14 +11,15 @@ import sys
 import tempfile
 import threading
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
-from time import monotonic, sleep
+from time import monotonic, sleep, time
 
 from bench.rivals import TfRaft, running
 from bench.tables import percentile, show
+from tfraft.store import replies
 
 VALUE = b"x" * 100
 AT_A_TIME = 1000
@@ -39,8 +40,12 @@ class Client:
 
     def ask(self, *words: bytes) -> bytes:
         """Send a command, and return its reply."""
-        self.socket.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in words))
-        return self._reply()
+        return self.ask_all([words])[0]
+
+    def ask_all(self, commands: Sequence[Sequence[bytes]]) -> list[bytes]:
+        """Send commands as a pipeline, and return their replies."""
+        self.socket.sendall(b"".join(map(replies.bulks, commands)))
+        return [self._reply() for _ in commands]
 
     def close(self) -> None:
         """Close the connection."""
@@ -113,22 +118,56 @@ def fill(client: Client, prefix: bytes, keys: int, *options: bytes) -> None:
             client.ask(b"MSET", *pairs)
 
 
-def expire(client: Client, keys: int) -> None:
-    """Let many keys expire at the same moment, and wait until they are gone."""
-    total = int(client.ask(b"DBSIZE"))
+def fill_hashes(client: Client, prefix: bytes, hashes: int, *options: bytes) -> None:
+    """Set this number of hashes, whose ten fields expire."""
+    fields = [word for number in range(10) for word in (b"%d" % number, b"x")]
+    for first in range(0, hashes, AT_A_TIME):
+        keys = [b"%b%d" % (prefix, number) for number in range(first, first + AT_A_TIME)]
+        client.ask_all([[b"HSETEX", key, *options, b"FIELDS", b"10", *fields] for key in keys])
+
+
+def fill_one_hash(client: Client, key: bytes, fields: int, *options: bytes) -> None:
+    """Set a hash with this number of fields that expire, and one that does not."""
+    client.ask(b"HSET", key, b"stays", b"x")
+    for first in range(0, fields, AT_A_TIME):
+        pairs = [word for number in range(first, first + AT_A_TIME) for word in (b"%d" % number, b"x")]
+        client.ask(b"HSETEX", key, *options, b"FIELDS", b"%d" % AT_A_TIME, *pairs)
+
+
+def before_expiry(client: Client, fill_with: Callable[..., None], count: int, items: int) -> Callable[[], None]:
+    """Store data with one deadline, and wait until just before it. The result waits until they are removed."""
     seconds, _ = client.ask(b"TIME").split()
-    at = int(seconds) + 15 + keys // 20_000  # After the last of them is set.
-    fill(client, b"short:", keys, b"EXAT", b"%d" % at)
-    while not has_at_most(client, total):
-        sleep(0.1)
+    at = int(seconds) + 15 + items // 20_000  # After the last of them is set.
+    fill_with(client, b"short:", count, b"EXAT", b"%d" % at)
+    sleep(max(at - 1 - time(), 0))
+    return partial(sleep, 3 + items / 80_000)
 
 
-def has_at_most(client: Client, keys: int) -> bool:
-    """False, too, if the read times out behind the expiry."""
-    try:
-        return int(client.ask(b"DBSIZE")) <= keys
-    except ErrorReply:
-        return False
+def events(client: Client, keys: int, large: list[bytes], expiring: int) -> Iterator[tuple[str, Callable[[], object]]]:
+    """The events with their names. Each is prepared when the one before it is over."""
+    yield "nothing", partial(sleep, 3)
+    yield "INFO EVERYTHING, ten times", lambda: [client.ask(b"INFO", b"everything") for _ in range(10)]
+    yield "CLIENT LIST", partial(client.ask, b"CLIENT", b"LIST")
+    yield "SCAN of all keys", partial(scan, client)
+    yield "a client reads 64 MiB", lambda: [client.ask(word, *large) for word in (b"MGET", b"UNLINK")]
+    yield f"{expiring:,} keys expire together", before_expiry(client, fill, expiring, expiring)
+    hashes = expiring // 10
+    yield f"the fields of {hashes:,} hashes expire", before_expiry(client, fill_hashes, hashes, 2 * expiring)
+    yield f"{expiring:,} fields of one hash expire", before_expiry(client, fill_one_hash, expiring, expiring)
+    yield "all keys are written again, with snapshots", partial(fill, client, b"key:", keys)
+    yield "FLUSHALL", lambda: (client.ask(b"FLUSHALL"), sleep(3))
+
+
+def measure(port: int, event: Callable[[], object]) -> list[str]:
+    """The cells of the table for one event."""
+    pings = Watch(port, b"PING")
+    writes = Watch(port, b"SET", b"key:0", VALUE)
+    event()
+    pings.close()
+    writes.close()
+    times_s = percentile(pings.times_s, 0.99), max(pings.times_s), max(writes.times_s)
+    errors = ", ".join(f"{count} {code}" for code, count in Counter(writes.errors).items())
+    return [*(f"{1000 * time_s:.1f} ms" for time_s in times_s), errors]
 
 
 def main(keys: int, clients: int, expiring: int) -> None:
@@ -143,26 +182,7 @@ def main(keys: int, clients: int, expiring: int) -> None:
         for key in large:
             client.ask(b"SET", key, b"x" * LARGE_BYTES)
         stack.enter_context(many_clients(port, clients))
-        events: dict[str, Callable[[], object]] = {
-            "nothing": partial(sleep, 3),
-            "INFO EVERYTHING, ten times": lambda: [client.ask(b"INFO", b"everything") for _ in range(10)],
-            "CLIENT LIST": partial(client.ask, b"CLIENT", b"LIST"),
-            "SCAN of all keys": partial(scan, client),
-            "a client reads 64 MiB": lambda: [client.ask(word, *large) for word in (b"MGET", b"UNLINK")],
-            f"{expiring:,} keys are set and expire together": partial(expire, client, expiring),
-            "all keys are written again, with snapshots": partial(fill, client, b"key:", keys),
-            "FLUSHALL": lambda: (client.ask(b"FLUSHALL"), sleep(3)),
-        }
-        rows = []
-        for name, event in events.items():
-            pings = Watch(port, b"PING")
-            writes = Watch(port, b"SET", b"key:0", VALUE)
-            event()
-            pings.close()
-            writes.close()
-            times_s = percentile(pings.times_s, 0.99), max(pings.times_s), max(writes.times_s)
-            errors = ", ".join(f"{count} {code}" for code, count in Counter(writes.errors).items())
-            rows.append([name, *(f"{1000 * time_s:.1f} ms" for time_s in times_s), errors])
+        rows = [[name, *measure(port, event)] for name, event in events(client, keys, large, expiring)]
         client.close()
     show(f"{keys:,} keys, {clients:,} clients", ["", "PING, 99th percentile", "longest", "longest SET", "errors"], rows)
 
@@ -176,4 +196,4 @@ def scan(client: Client) -> None:
 
 if __name__ == "__main__":
     numbers = [int(word) for word in sys.argv[1:]]
-    main(*numbers, *(1_000_000, 2_500, 100_000)[len(numbers) :])
+    main(*numbers, *(1_000_000, 2_500, 1_000_000)[len(numbers) :])

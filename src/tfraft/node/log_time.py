@@ -1,7 +1,7 @@
 """Advances log time when the state machine has a deadline, such as the expiry of a key, and no entries arrive.
 
-Log time normally advances with each entry. An expired key is removed on every server by the first entry whose timestamp
-is late enough; no server uses its own clock.
+Log time normally advances with each entry. An expired key ends on every server with the first entry whose timestamp
+is late enough; no server uses its own clock. If many keys end together, further entries remove them.
 """
 
 from collections.abc import Callable
@@ -13,7 +13,7 @@ from tfraft.ports import OnAnswer, ScheduledCall, Scheduler
 from tfraft.store.sessions import Sessions
 
 PAUSE_S: Final = 0.1
-"""Minimum pause between entries that only advance the time, so that keys with similar deadlines expire together."""
+"""Minimum interval between entries that only advance the time, so that keys with similar deadlines expire together."""
 
 MIN_WAIT_S: Final = 0.001
 MAX_WAIT_S: Final = 3600.0
@@ -82,10 +82,10 @@ class LogTime:
             return
         self._deadline_ms = None
         self._in_flight = True
+        self._not_before = self._loop.time() + PAUSE_S
         self._request(ClientRequest(b""), self._on_answer)
 
     def _on_answer(self, answer: Answer) -> None:
         """The command has been committed or has failed. In both cases, the next turn checks for another deadline."""
         self._in_flight = False
         self.is_outdated = True
-        self._not_before = self._loop.time() + PAUSE_S

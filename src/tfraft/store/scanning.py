@@ -19,6 +19,7 @@ from tfraft.store.glob import Glob, read_glob
 from tfraft.store.numbers import parse_integer
 from tfraft.store.sampling import index_of
 from tfraft.store.state.database import Database
+from tfraft.store.types.expiring_hash import UnexpiredFields
 from tfraft.store.types.member_index import PARTS, MemberIndex
 from tfraft.store.types.score_table import ScoreTable
 from tfraft.support.record import record
@@ -108,15 +109,21 @@ def scan_members(
     option NOVALUES, which bypasses `words_of`."""
     # As in Redis, the options are not even parsed if the value is empty.
     options = parse_scan_options(args[3:], takes_novalues=takes_novalues) if members else ScanOptions()
-    if isinstance(members, ScoreTable):
-        next_cursor, names = _next_indexed_part(members, cursor, options.count)
-    elif (index := index_of(database, members)) is not None:
-        next_cursor, names = _next_indexed_part(index, cursor, options.count)
-    else:
-        next_cursor, names = _next_part(members, cursor, options.count)
+    next_cursor, names = _next_names(database, members, cursor, options.count)
     names = options.matching(names)
     words = list(names if options.only_names else words_of(names))
     return replies.array([replies.bulk(b"%d" % next_cursor), replies.bulks(words)])
+
+
+def _next_names(database: Database, members: Members, cursor: int, count: int) -> tuple[int, Iterable[bytes]]:
+    """Like `_next_part`, in the fastest way for these members."""
+    if isinstance(members, UnexpiredFields):
+        next_cursor, names = _next_names(database, members.stored, cursor, count)
+        return next_cursor, filter(members.__contains__, names)
+    index = members if isinstance(members, ScoreTable) else index_of(database, members)
+    if index is None:
+        return _next_part(members, cursor, count)
+    return _next_indexed_part(index, cursor, count)
 
 
 def _next_indexed_part(names: ScoreTable | MemberIndex, cursor: int, count: int) -> tuple[int, Iterable[bytes]]:

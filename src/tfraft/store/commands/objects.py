@@ -70,7 +70,7 @@ def _encoding_of(value: Value) -> bytes:
             )
             if not is_small:
                 return b"hashtable"
-            has_deadlines = isinstance(value, ExpiringHashValue) and len(value.deadlines) > 0
+            has_deadlines = isinstance(value, ExpiringHashValue) and value.next_deadline_ms() is not None
             return b"listpackex" if has_deadlines else b"listpack"
         case SetValue():
             is_small = len(value) <= _MAX_COMPACT_MEMBERS and all(parse_integer(member) is not None for member in value)

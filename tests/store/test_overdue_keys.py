@@ -1,0 +1,153 @@
+"""An entry removes a limited number of expired keys and fields. `tests/properties/test_overdue_keys.py` compares all
+commands with a store that removes them at once."""
+
+import pytest
+
+from tfraft.store import Store
+from tfraft.store.state import database
+from tfraft.store.store import rows_in
+from tfraft.store.watching import KeyPattern, changes_after, page_of_contents
+
+NOW_MS = 1_000_000
+
+
+@pytest.fixture(autouse=True)
+def small_limits(store, monkeypatch):
+    monkeypatch.setattr(database, "EXPIRED_AT_ONCE", 4)
+    monkeypatch.setattr(database, "EXPIRED_PER_MS", 2)
+    store.advance(NOW_MS)
+
+
+def set_keys(run, count, prefix=""):
+    for number in range(count):
+        run(f"{prefix}SET {number} v PX 10")
+
+
+def set_fields(run, count, key="h"):
+    for number in range(count):
+        run(f"HSETEX {key} PX {10 + number % 2} FIELDS 1 {number} v")
+
+
+@pytest.fixture
+def late(store, run):
+    """The key `late` is overdue."""
+    set_keys(run, 4)
+    run("SET late 1 PX 11")
+    store.feed.keep(1 << 20, store.first_database.revision, store.first_database.changes)
+    store.advance(NOW_MS + 20)
+
+
+def stored_fields(store):
+    [(_, fields, _), *_] = rows_in(store.snapshot())
+    return len(fields)
+
+
+# --- How much an entry removes ---
+
+
+def test_the_first_entry_removes_a_fixed_number_of_keys(store, run, ask):
+    set_keys(run, 20)
+    store.advance(NOW_MS + 10)
+    assert ask("DBSIZE") == 16
+
+
+@pytest.mark.parametrize(("later_ms", "removed"), [(1, 3), (2, 5), (1000, 5)])
+def test_later_entries_remove_keys_by_the_time_that_has_passed(store, run, ask, later_ms, removed):
+    set_keys(run, 20)
+    store.advance(NOW_MS + 10)
+    store.advance(NOW_MS + 10 + later_ms)
+    assert ask("DBSIZE") == 16 - removed
+
+
+def test_databases_share_the_limit(store, run, ask):
+    set_keys(run, 10)
+    run("SWAPDB 0 1")
+    set_keys(run, 10)
+    store.advance(NOW_MS + 10)
+    assert ask("DBSIZE") == 8
+
+
+@pytest.mark.parametrize("write", ["SET {} v PX 1", "HSETEX {} PX 1 FIELDS 1 f v"])
+def test_fast_writers_do_not_outrun_the_removal(store, run, ask, write):
+    for time_ms in range(1, 10):
+        for number in range(30):
+            run(write.format(f"{time_ms}:{number}"))
+        store.advance(NOW_MS + time_ms)
+    assert ask("DBSIZE") < 30
+
+
+def test_a_large_hash_loses_its_fields_in_several_entries(store, run):
+    set_fields(run, 20)
+    run("HSET h stays v")
+    store.advance(NOW_MS + 20)
+    assert stored_fields(store) == 17
+
+
+def test_a_write_removes_only_the_overdue_fields_that_it_names(store, run, ask):
+    set_fields(run, 20)
+    run("HSET h stays v")
+    store.advance(NOW_MS + 20)
+    assert ask("HDEL h 17 19") == 0
+    assert stored_fields(store) == 15
+
+
+def test_fields_do_not_wait_for_overdue_keys(store, run, ask):
+    """Locks are hashes."""
+    set_keys(run, 20)
+    run("HSETEX lock PX 11 FIELDS 1 f v")
+    store.advance(NOW_MS + 11)
+    assert ask("DBSIZE") == 16
+
+
+def test_cluster_version_7_removes_all_expired_keys_at_once(store, run, ask):
+    store.version = 7
+    set_keys(run, 20)
+    set_fields(run, 20)
+    run("HSET h stays v")
+    store.advance(NOW_MS + 11)
+    assert ask("DBSIZE") == 1
+    assert stored_fields(store) == 1
+
+
+# --- An overdue key ---
+
+
+def test_only_statistics_count_an_overdue_key(late, ask):
+    assert [ask(line) for line in ("GET late", "TTL late", "KEYS *", "RANDOMKEY", "DBSIZE")] == [None, -2, [], None, 1]
+
+
+def test_an_overdue_key_is_due_with_the_next_entry(late, store):
+    assert store.next_deadline_ms() == NOW_MS + 21
+
+
+def test_a_snapshot_keeps_an_overdue_key(late, store):
+    other = Store()
+    other.restore(store.snapshot())
+    assert len(other.first_database) == 1
+    assert other.digest() == store.digest()
+
+
+def test_an_export_lacks_an_overdue_key(late, store):
+    assert list(rows_in(store.snapshot())) == []
+
+
+def test_the_contents_for_a_watch_lack_an_overdue_key(late, store):
+    assert page_of_contents(store.first_database, KeyPattern.of(b"*"), 0) == (b"*0\r\n", -1)
+
+
+def test_a_watch_gets_the_expiry_of_an_overdue_key_before_its_next_value(late, store, run):
+    revision = store.first_database.revision
+    run("SET late 2")
+    store.feed.publish()
+    [group] = changes_after(store.first_database, KeyPattern.of(b"late"), revision).groups
+    assert [line for line in group.split() if line in (b"+expired", b"+changed")] == [b"+expired", b"+changed"]
+
+
+def test_a_hash_that_loses_its_last_visible_field_by_a_write_stays_hidden(store, run, ask):
+    set_fields(run, 20)
+    run("HSET h last v")
+    store.advance(NOW_MS + 20)
+    run("HPEXPIRE h 0 FIELDS 1 last")
+    assert ask("EXISTS h") == 0
+    store.advance(NOW_MS + 21)
+    assert ask("DBSIZE") == 0
