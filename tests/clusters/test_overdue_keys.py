@@ -4,37 +4,74 @@ import asyncio
 
 import pytest
 
-from tests.support.cluster_lab import caught_up, make, others, until
+from tests.support.cluster_lab import caught_up, leader_of, make, others
+from tests.support.overdue import BALLAST, slow_removal  # noqa: F401
 from tfraft import AsyncClient, ChangeKind, Consistency
-from tfraft.node.settings import NodeSettings
 from tfraft.store.state import database
 
-pytestmark = pytest.mark.virtual_time
-
-BALLAST = 1000
-
-
-@pytest.fixture(autouse=True)
-def slow_removal(monkeypatch):
-    """An entry removes one key and one hash, so the ballast lasts for a hundred seconds."""
-    monkeypatch.setattr(database, "EXPIRED_AT_ONCE", 0)
+pytestmark = [pytest.mark.virtual_time, pytest.mark.usefixtures("slow_removal")]
 
 
 async def expire_behind_ballast(client, *commands):
     """Run commands that set a time to live of 2 ms, and wait until their keys are overdue."""
-    async with client.pipeline() as pipeline:
-        for number in range(BALLAST):
-            pipeline.execute_command("SET", f"key {number}", "v", "PX", 1)
-            pipeline.execute_command("HSETEX", f"hash {number}", "PX", 1, "FIELDS", 1, "f", "v")
-        for command in commands:
-            pipeline.execute_command(*command)
-        await pipeline.execute()
+    pipeline = client.pipeline()
+    for command in (*BALLAST, *commands):
+        pipeline.execute_command(*command)
+    await pipeline.execute()
     await asyncio.sleep(1)
 
 
+def key_counts(cluster):
+    return [len(cluster.machine_of(member.server_id).first_database) for member in cluster.members]
+
+
 async def test_an_idle_cluster_removes_all_overdue_keys(monkeypatch):
-    monkeypatch.setattr(database, "EXPIRED_AT_ONCE", 100)
+    monkeypatch.setattr(database, "EXPIRED_AT_ONCE", 10)
     async with make("memory") as cluster:
-        await expire_behind_ballast(AsyncClient(cluster.client))
-        await asyncio.sleep(20)
-        assert [len(cluster.machine_of(server).first_database) for server in ("n1", "n2", "n3")] == [0, 0, 0]
+        client = AsyncClient(cluster.client)
+        await client.execute("MSETEX", 220, *(word for key in range(220) for word in (key, "v")), "PX", 1)
+        await asyncio.sleep(2.5)
+        assert key_counts(cluster) == [0, 0, 0]
+
+
+@pytest.mark.parametrize("consistency", Consistency)
+async def test_no_read_finds_an_overdue_key(consistency):
+    async with make("memory") as cluster:
+        client = AsyncClient(cluster.client)
+        await expire_behind_ballast(client, ("SET", "k", "v", "PX", 2))
+        assert await client.reading(consistency).get("k") is None
+        assert min(key_counts(cluster)) > 100
+
+
+async def test_a_lock_passes_on_while_its_last_holder_is_overdue():
+    async with make("memory") as cluster:
+        client = AsyncClient(cluster.client)
+        await client.lock("a", 3600).acquire()
+        [holder] = await client.hkeys("tf-raft:lock:a")
+        waiter = asyncio.create_task(client.lock("a", 3600).acquire())
+        await asyncio.sleep(1)
+        await expire_behind_ballast(client, ("HPEXPIRE", "tf-raft:lock:a", 2, "FIELDS", 1, holder))
+        assert waiter.done()
+
+
+async def test_a_watch_reports_the_expiry_of_a_key_that_is_written_again():
+    async with make("memory") as cluster:
+        client = AsyncClient(cluster.client)
+        await expire_behind_ballast(client, ("SET", "k", "v", "PX", 2))
+        async with client.watch(key="k") as changes:
+            await client.set("k", "new")
+            assert [(await changes.get(1)).kind for _ in range(2)] == [ChangeKind.EXPIRED, ChangeKind.CHANGED]
+
+
+async def test_a_follower_continues_the_removal_from_a_snapshot():
+    async with make("memory") as cluster:
+        client = AsyncClient(cluster.client)
+        follower = others(cluster)[0]
+        await cluster.kill_node(follower)
+        await expire_behind_ballast(client)
+        await cluster.take_snapshot(leader_of(cluster)[0])
+        await cluster.start_node(follower)
+        await asyncio.sleep(2)
+        await caught_up(cluster)
+        assert min(key_counts(cluster)) > 100
+        assert len({cluster.machine_of(member.server_id).digest() for member in cluster.members}) == 1

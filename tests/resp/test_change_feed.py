@@ -8,6 +8,7 @@ import pytest
 from tests.resp.resp_lab import Client, request, requests
 from tests.resp.test_tracking import ALL_KEYS, invalid
 from tests.support.cluster_lab import caught_up, leader_of, make, others, until
+from tests.support.overdue import BALLAST, slow_removal  # noqa: F401
 from tests.support.systems import TAKES_SECONDS
 from tfraft.resp.notifications import normal_classes
 from tfraft.resp.pubsub import push
@@ -114,6 +115,21 @@ async def test_noloop_hides_only_the_own_changes_of_a_client(mode):
         assert await one.messages(client) == b""
         await other.replies_to(requests("SET k 1"))
         assert await one.messages(client) == invalid("k")
+
+
+@pytest.mark.usefixtures("slow_removal")
+async def test_noloop_reports_the_expiry_of_an_overdue_key_that_an_own_write_removes():
+    """The client may still have the old value: its DEL has reported no change."""
+    async with scene() as one:
+        client = await one.client("CLIENT TRACKING ON NOLOOP BCAST PREFIX own")
+        commands = [("MULTI",), *BALLAST, ("SET", "own", 1, "PX", 2), ("EXEC",)]
+        await client.replies_to(b"".join(request(*map(str, command)) for command in commands))
+
+        async def has_expired():
+            return await one.cluster.execute([b"EXISTS", b"own"]) == b":0\r\n"
+
+        await until(has_expired)
+        assert await client.replies_to(requests("DEL own")) + await one.messages(client) == b":0\r\n" + invalid("own")
 
 
 OWN_WRITES = [

@@ -3,7 +3,7 @@ commands with a store that removes them at once."""
 
 import pytest
 
-from tfraft.store import Store
+from tfraft.store import Store, codec
 from tfraft.store.state import database
 from tfraft.store.store import rows_in
 from tfraft.store.watching import KeyPattern, changes_after, page_of_contents
@@ -143,7 +143,8 @@ def test_a_watch_gets_the_expiry_of_an_overdue_key_before_its_next_value(late, s
     assert [line for line in group.split() if line in (b"+expired", b"+changed")] == [b"+expired", b"+changed"]
 
 
-def test_a_hash_that_loses_its_last_visible_field_by_a_write_stays_hidden(store, run, ask):
+def test_a_hash_that_loses_its_last_visible_field_by_a_write_stays_hidden(store, run, ask, monkeypatch):
+    monkeypatch.setattr(database, "FREED_AT_ONCE", 1)
     set_fields(run, 20)
     run("HSET h last v")
     store.advance(NOW_MS + 20)
@@ -151,3 +152,29 @@ def test_a_hash_that_loses_its_last_visible_field_by_a_write_stays_hidden(store,
     assert ask("EXISTS h") == 0
     store.advance(NOW_MS + 21)
     assert ask("DBSIZE") == 0
+
+
+def test_a_watch_gets_the_expiry_of_a_key_that_a_batch_of_sets_replaces(late, store, run):
+    revision = store.first_database.revision
+    store.apply(codec.encode([b"TF.EACH", *[codec.encode([b"SET", b"late", b"2"])] * 8]))
+    store.feed.publish()
+    groups = changes_after(store.first_database, KeyPattern.of(b"late"), revision).groups
+    assert b"".join(groups).count(b"+expired") == 1
+
+
+def test_a_new_deadline_does_not_revive_the_items_that_were_taken_from_an_overdue_key(store, run, ask):
+    set_keys(run, 4)
+    run("RPUSH jobs a b")
+    run("PEXPIRE jobs 11")
+    run("TF.BLOCK BLPOP jobs 0 ticket 1 >=1")
+    store.advance(NOW_MS + 20)
+    run("EXPIRE jobs 100")
+    run("TF.RETURN ticket")
+    assert ask("LRANGE jobs 0 -1") == []
+
+
+def test_the_encoding_of_a_hash_ignores_the_deadlines_of_overdue_fields(store, run, ask):
+    set_fields(run, 20)
+    run("HSET h stays v")
+    store.advance(NOW_MS + 20)
+    assert ask("OBJECT ENCODING h") == "listpack"

@@ -55,3 +55,31 @@ def test_an_export_that_cannot_delete_the_libraries_of_the_target_changes_nothin
     target.run("SET own 1", "ACL SETUSER ada on >secret ~* +@all -@scripting")
     assert move("export", target.url.replace("//", "//ada:secret@"), "--flush") == 4
     assert ("refuses FUNCTION FLUSH" in move.err, target.call("KEYS", "*")) == (True, [b"own"])
+
+
+@pytest.fixture
+def expiring_in_masses(cluster):
+    """The removal of these keys and fields begins now, and takes two seconds."""
+    cluster.set("stays", 1)
+    cluster.hset("partly", "stays", 1)
+    pipeline = cluster.pipeline()
+    pairs = [word for number in range(200_000) for word in (number, "v")]
+    pipeline.execute_command("MSETEX", 200_000, *pairs, "PX", 1)
+    pipeline.execute_command("HSETEX", "partly", "PX", 1, "FIELDS", 200_000, *pairs)
+    pipeline.execute_command("HSETEX", "wholly", "PX", 2, "FIELDS", 1, "f", "v")
+    pipeline.execute()
+
+
+@pytest.mark.slow
+def test_an_export_during_a_mass_expiry_has_only_the_other_keys(move, target, expiring_in_masses):
+    assert move("export", target.url) == 0, move.err
+    assert sorted(target.call("KEYS", "*")) == [b"partly", b"stays"]
+    assert target.call("HKEYS", "partly") == [b"stays"]
+
+
+@pytest.mark.slow
+def test_an_export_during_a_mass_expiry_can_be_imported(move, cluster, expiring_in_masses):
+    assert move("export", "data") == 0, move.err
+    assert move("import", "data", "--flush") == 0, move.err
+    assert sorted(cluster.keys("*")) == [b"partly", b"stays"]
+    assert cluster.hkeys("partly") == [b"stays"]

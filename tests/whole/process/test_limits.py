@@ -119,6 +119,13 @@ def leave_free(balloon, size_mib):
 # --- Memory ---
 
 
+def test_full_server_accepts_data_again_after_a_mass_expiry(site):
+    _, client = start(site, *MEMORY_LIMIT)
+    client.eval("for i = 1, 50000 do redis.call('SETRANGE', i, 1500, 'x') redis.call('PEXPIRE', i, 1) end", 0)
+    eventually(lambda: client.dbsize() == 0, "the keys to be removed")
+    eventually(lambda: accepts(client), "room for a value")
+
+
 @with_and_without_tls
 def test_full_server_still_expires_keys_and_hands_out_jobs(site):
     _, client = start(site, *MEMORY_LIMIT)
