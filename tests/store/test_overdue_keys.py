@@ -156,7 +156,8 @@ def test_a_hash_that_loses_its_last_visible_field_by_a_write_stays_hidden(store,
 
 def test_a_watch_gets_the_expiry_of_a_key_that_a_batch_of_sets_replaces(late, store, run):
     revision = store.first_database.revision
-    store.apply(codec.encode([b"TF.EACH", *[codec.encode([b"SET", b"late", b"2"])] * 8]))
+    sets = [codec.encode([b"SET", key, b"2"]) for key in [b"other"] * 8 + [b"late"]]
+    store.apply(codec.encode([b"TF.EACH", *sets]))
     store.feed.publish()
     groups = changes_after(store.first_database, KeyPattern.of(b"late"), revision).groups
     assert b"".join(groups).count(b"+expired") == 1
