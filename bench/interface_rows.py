@@ -6,8 +6,8 @@ import re
 import subprocess
 import sys
 from base64 import b64encode
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, closing
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, closing
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
@@ -119,7 +119,7 @@ def pipelined(client: Any, count: int, words: tuple[Any, ...], *, transaction: b
 
 def blocking_client(systems: Systems) -> Iterator[Row]:
     """The Python client, beside redis-py at the same server."""
-    for size, value, runs in VALUES:
+    for size, value, runs in (*VALUES, ("8 MB", 8 * LARGE, 5)):
         systems.client.set("k", value)
         yield systems.with_redis_py(f"Python: GET of {size}", lambda client: client.get("k"), runs)
         yield systems.with_redis_py(f"Python: SET of {size}", lambda client, value=value: client.set("k", value), runs)
@@ -168,6 +168,53 @@ def async_client(systems: Systems) -> Iterator[Row]:
                 yield Row(name, side(ours, words, tasks), side(theirs, words, tasks, "redis-py"))
         runner.run(ours.close())
         runner.run(theirs.aclose())
+
+
+@asynccontextmanager
+async def our_watchers(systems: Systems, count: int) -> AsyncIterator[Callable[[], Awaitable[None]]]:
+    """Watch a key `count` times. Yields a function that writes it, and waits until each watcher has the change."""
+    async with await tfraft.aconnect(systems.ours.address) as client, AsyncExitStack() as stack:
+        watchers = [await stack.enter_async_context(client.watch(key="watched")) for _ in range(count)]
+
+        async def write() -> None:
+            await asyncio.gather(*(watcher.get() for watcher in watchers), client.set("watched", SMALL))
+
+        yield write
+
+
+@asynccontextmanager
+async def etcd_watchers(systems: Systems, count: int) -> AsyncIterator[Callable[[], Awaitable[None]]]:
+    """The same for etcd, with a stream for each watcher. Its messages are not decoded."""
+    key = protobuf_field(1, b"watched")
+    async with grpc.aio.insecure_channel(systems.etcd_address) as channel:
+        put = channel.unary_unary("/etcdserverpb.KV/Put")
+        streams = [channel.stream_stream("/etcdserverpb.Watch/Watch")() for _ in range(count)]
+        for stream in streams:
+            await stream.write(protobuf_field(1, key))
+            await stream.read()  # The watch was created.
+
+        async def write() -> None:
+            await asyncio.gather(*(stream.read() for stream in streams), put(key + protobuf_field(2, SMALL)))
+
+        yield write
+
+
+def watches(systems: Systems) -> Iterator[Row]:
+    """Writes of a key that one program watches several times, beside etcd."""
+
+    async def repeat(write: Callable[[], Awaitable[None]]) -> None:
+        for _ in range(100):
+            await write()
+
+    with asyncio.Runner() as runner:
+        for count in (10, 100):
+            stack = AsyncExitStack()
+            write = runner.run(stack.enter_async_context(our_watchers(systems, count)))
+            put = runner.run(stack.enter_async_context(etcd_watchers(systems, count)))
+            ours = Side(lambda write=write: runner.run(repeat(write)), systems.ours)
+            etcd = Side(lambda put=put: runner.run(repeat(put)), systems.etcd, "etcd")
+            yield Row(f"async Python: 100 SETs of a key with {count} watchers", ours, etcd)
+            runner.run(stack.aclose())
 
 
 class Booking(BaseModel):
@@ -232,6 +279,31 @@ def redis_port(systems: Systems) -> Iterator[Row]:
         ours = Side(program("redis-benchmark", "-p", systems.port, *options), systems.ours)
         alone = Side(program("redis-benchmark", "-p", systems.redis.port, *options), systems.redis, "one Redis")
         yield Row(f"Redis port: {name}", ours, alone)
+
+
+def pending_entries(systems: Systems) -> Iterator[Row]:
+    """Questions about a consumer group, from redis-benchmark with one client, beside a single Redis."""
+    questions = {
+        "XPENDING": "XPENDING jobs workers",
+        "XPENDING - + 10": "XPENDING jobs workers - + 10",
+        "XINFO GROUPS": "XINFO GROUPS jobs",
+        "XINFO CONSUMERS": "XINFO CONSUMERS jobs workers",
+    }
+    for count in (100, 20_000):
+        for client in (systems.redis_py, systems.at_redis):
+            client.flushall()
+            client.xgroup_create("jobs", "workers", mkstream=True)
+            with client.pipeline(transaction=False) as pipeline:
+                for _ in range(count):
+                    pipeline.xadd("jobs", {"job": SMALL})
+                for number in range(10):
+                    pipeline.xreadgroup("workers", f"worker {number}", {"jobs": ">"}, count=count // 10)
+                pipeline.execute()
+        for name, question in questions.items():
+            options = "-c", 1, "-n", 1000, *question.split()
+            ours = Side(program("redis-benchmark", "-p", systems.port, *options), systems.ours)
+            alone = Side(program("redis-benchmark", "-p", systems.redis.port, *options), systems.redis, "one Redis")
+            yield Row(f"Redis port: 1,000 {name}, {count:,} pending entries", ours, alone)
 
 
 def grpc_calls(systems: Systems) -> Iterator[Row]:
@@ -308,4 +380,15 @@ def commands(systems: Systems) -> Iterator[Row]:
         )
 
 
-FEATURES = (blocking_client, async_client, replicated_objects, prompt, redis_port, grpc_calls, http_requests, commands)
+FEATURES = (
+    blocking_client,
+    async_client,
+    watches,
+    replicated_objects,
+    prompt,
+    redis_port,
+    pending_entries,
+    grpc_calls,
+    http_requests,
+    commands,
+)
