@@ -9,7 +9,7 @@ from tfraft.version import SCRIPT_EFFECTS_SINCE
 
 START_MS = 1000
 DEADLINE_MS = 2000
-EXPIRING = ["PEXPIREAT k 2000", "TF.IN 1 PEXPIREAT k 2000", "HPEXPIREAT h 2000 FIELDS 1 f"]
+EXPIRING = ["PEXPIREAT k 2000", "TF.IN 1 PEXPIREAT k 2000", "HPEXPIREAT h 2000 FIELDS 1 f", "PEXPIREAT s 2000"]
 READS = [
     "GET k",
     "mget lasting k",
@@ -22,6 +22,7 @@ READS = [
     "HPTTL h FIELDS 1 f",
     "SCAN 0",
     "SORT_RO names BY nosort GET *",
+    "XPENDING s g",
     "XPENDING s g - + 1",
     "XINFO CONSUMERS s g",
 ]
@@ -66,6 +67,10 @@ def test_other_keys_that_have_expired_need_no_time(store, deadline):
 
 def test_idle_times_need_the_time_even_if_nothing_expires(store):
     assert store.query_at(query("GET lasting", "XPENDING s g - + 1"), START_MS + 1) is None
+
+
+def test_a_summary_of_pending_entries_needs_no_time(store):
+    assert store.query_at(query("GET lasting", "XPENDING s g"), START_MS + 1) is not None
 
 
 @pytest.mark.parametrize("version", [1, FENCE + b"1"])

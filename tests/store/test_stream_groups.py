@@ -246,7 +246,10 @@ def test_xpending_returns_an_error(ask, command, reply):
 @pytest.mark.parametrize(
     ("words", "needs_time"),
     [
-        ([b"XPENDING", b"x", b"g"], True),
+        ([b"XPENDING", b"x", b"g", b"-", b"+", b"1"], True),
+        ([b"TF.XPENDING", b"x", b"g", b"IDLE", b"9", b"-", b"+", b"1"], True),
+        ([b"XPENDING", b"x", b"g"], False),
+        ([b"TF.XPENDING", b"x", b"g"], False),
         ([b"TF.IN", b"0", b"xinfo", b"consumers", b"x", b"g"], True),
         ([b"XINFO", b"GROUPS", b"x"], False),
         ([b"GET", b"XINFO"], False),
@@ -255,6 +258,12 @@ def test_xpending_returns_an_error(ask, command, reply):
 def test_a_query_for_idle_times_needs_the_current_time(store, words, needs_time):
     assert store.needs_time(codec.encode(words), 3 * START_MS) is needs_time
     assert not store.needs_time(codec.encode(words), 2 * START_MS)
+
+
+@pytest.mark.parametrize(("now_ms", "needs_time"), [(3 * START_MS - 1, False), (3 * START_MS, True)])
+def test_the_summary_needs_the_current_time_once_its_stream_expires(store, run, now_ms, needs_time):
+    run(f"PEXPIREAT x {3 * START_MS}")
+    assert store.needs_time(codec.encode([b"XPENDING", b"x", b"g"]), now_ms) is needs_time
 
 
 # --- XCLAIM, XAUTOCLAIM ---

@@ -255,7 +255,8 @@ def xack(database: Database, args: list[bytes]) -> bytes:
     "XPENDING stream group [[IDLE min-idle-time] start end count [consumer]]",
     since=2,
     arity=-3,
-    flags="readonly uses_time",
+    flags="readonly",
+    shows_idle_time=lambda args: len(args) > 3,
     example="events workers - + 10",
     in_resp2=AS_TWIN,
 )

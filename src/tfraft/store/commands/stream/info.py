@@ -133,7 +133,8 @@ def _group(database: Database, value: StreamValue, name: bytes) -> bytes:
     "XINFO CONSUMERS stream group",
     since=2,
     arity=4,
-    flags="readonly uses_time",
+    flags="readonly",
+    shows_idle_time=lambda args: True,
     keys=AFTER_SUBCOMMAND,
     example="events workers",
 )
