@@ -6,8 +6,8 @@ import re
 import subprocess
 import sys
 from base64 import b64encode
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, closing
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import AsyncExitStack, ExitStack, closing
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
@@ -170,50 +170,50 @@ def async_client(systems: Systems) -> Iterator[Row]:
         runner.run(theirs.aclose())
 
 
-@asynccontextmanager
-async def our_watchers(systems: Systems, count: int) -> AsyncIterator[Callable[[], Awaitable[None]]]:
-    """Watch a key `count` times. Yields a function that writes it, and waits until each watcher has the change."""
-    async with await tfraft.aconnect(systems.ours.address) as client, AsyncExitStack() as stack:
-        watchers = [await stack.enter_async_context(client.watch(key="watched")) for _ in range(count)]
+async def our_watchers(
+    systems: Systems, stack: AsyncExitStack, clients: int, each: int
+) -> Callable[[], Awaitable[Any]]:
+    """Watch a key `each` times in each client. Returns a function that writes it, and waits for all watchers."""
+    watchers = []
+    for _ in range(clients):
+        client = await stack.enter_async_context(await tfraft.aconnect(systems.ours.address))
+        watchers += [await stack.enter_async_context(client.watch(key="watched")) for _ in range(each)]
+    return lambda: asyncio.gather(*(watcher.get() for watcher in watchers), client.set("watched", SMALL))
 
-        async def write() -> None:
-            await asyncio.gather(*(watcher.get() for watcher in watchers), client.set("watched", SMALL))
 
-        yield write
-
-
-@asynccontextmanager
-async def etcd_watchers(systems: Systems, count: int) -> AsyncIterator[Callable[[], Awaitable[None]]]:
+async def etcd_watchers(
+    systems: Systems, stack: AsyncExitStack, clients: int, each: int
+) -> Callable[[], Awaitable[Any]]:
     """The same for etcd, with a stream for each watcher. Its messages are not decoded."""
     key = protobuf_field(1, b"watched")
-    async with grpc.aio.insecure_channel(systems.etcd_address) as channel:
-        put = channel.unary_unary("/etcdserverpb.KV/Put")
-        streams = [channel.stream_stream("/etcdserverpb.Watch/Watch")() for _ in range(count)]
-        for stream in streams:
-            await stream.write(protobuf_field(1, key))
-            await stream.read()  # The watch was created.
-
-        async def write() -> None:
-            await asyncio.gather(*(stream.read() for stream in streams), put(key + protobuf_field(2, SMALL)))
-
-        yield write
+    own_connection = [("grpc.use_local_subchannel_pool", 1)]
+    streams = []
+    for _ in range(clients):
+        channel = await stack.enter_async_context(grpc.aio.insecure_channel(systems.etcd_address, own_connection))
+        streams += [channel.stream_stream("/etcdserverpb.Watch/Watch")() for _ in range(each)]
+    for stream in streams:
+        await stream.write(protobuf_field(1, key))
+        await stream.read()  # The watch was created.
+    put = partial(channel.unary_unary("/etcdserverpb.KV/Put"), key + protobuf_field(2, SMALL))
+    return lambda: asyncio.gather(*(stream.read() for stream in streams), put())
 
 
 def watches(systems: Systems) -> Iterator[Row]:
-    """Writes of a key that one program watches several times, beside etcd."""
+    """Writes of a key, each until all its watchers have the change, beside etcd."""
 
-    async def repeat(write: Callable[[], Awaitable[None]]) -> None:
+    async def repeat(write: Callable[[], Awaitable[Any]]) -> None:
         for _ in range(100):
             await write()
 
     with asyncio.Runner() as runner:
-        for count in (10, 100):
+        for clients, each in ((1, 10), (1, 100), (10, 1), (100, 1)):
             stack = AsyncExitStack()
-            write = runner.run(stack.enter_async_context(our_watchers(systems, count)))
-            put = runner.run(stack.enter_async_context(etcd_watchers(systems, count)))
+            write = runner.run(our_watchers(systems, stack, clients, each))
+            put = runner.run(etcd_watchers(systems, stack, clients, each))
             ours = Side(lambda write=write: runner.run(repeat(write)), systems.ours)
             etcd = Side(lambda put=put: runner.run(repeat(put)), systems.etcd, "etcd")
-            yield Row(f"async Python: 100 SETs of a key with {count} watchers", ours, etcd)
+            watchers = f"{each} watchers in one client" if clients == 1 else f"{clients} watchers in separate clients"
+            yield Row(f"async Python: 100 SETs, {watchers}", ours, etcd)
             runner.run(stack.aclose())
 
 
@@ -286,6 +286,7 @@ def pending_entries(systems: Systems) -> Iterator[Row]:
     questions = {
         "XPENDING": "XPENDING jobs workers",
         "XPENDING - + 10": "XPENDING jobs workers - + 10",
+        "XPENDING IDLE": "XPENDING jobs workers IDLE 3600000 - + 10",
         "XINFO GROUPS": "XINFO GROUPS jobs",
         "XINFO CONSUMERS": "XINFO CONSUMERS jobs workers",
     }
