@@ -86,7 +86,7 @@ METRICS: Final[Mapping[str, tuple[str, str]]] = {
     "store_commands_total": ("counter", "Commands executed from the log, counting each command of a shared entry."),
     "sessions": ("gauge", "Client sessions, in which a repeated write is executed once (§6.3)."),
     "session_reply_bytes": ("gauge", "Replies that sessions keep until their clients confirm them, or they expire."),
-    "watches": ("gauge", "Watches of Python clients that wait for a change at this node."),
+    "watches": ("gauge", "Watches of Python clients that wait at this node. Equal ones of a client count once."),
     "watch_resets_total": ("counter", "Watches that had to start again, because the history lacked their changes."),
     "locks": ("gauge", "Locks and elections that clients hold, wait for or observe; only at the leader."),
     "lock_clients": ("gauge", "Holders, waiters and observers of locks; at most three for each client."),
