@@ -8,7 +8,8 @@ from tfraft.core.messages import AppendEntriesReply, RequestVoteReply
 from tfraft.core.requests import ClientRequest
 from tfraft.node.clock import RATE_AHEAD
 from tfraft.store import codec
-from tfraft.store.transactions import join_commands, replies_in, transaction
+from tfraft.store.transactions import transaction
+from tfraft.support.batch_format import join_commands, replies_in
 
 HOURS_2 = 7200
 SOON = str(int(NOW_S) + 600)

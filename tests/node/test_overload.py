@@ -17,7 +17,7 @@ from tfraft.client.settings import CallSettings
 from tfraft.core.messages import TimeoutNow
 from tfraft.core.requests import ClientRequest
 from tfraft.server.health.cluster_status import ClusterStatus
-from tfraft.store.transactions import join_commands
+from tfraft.support.batch_format import join_commands
 from tfraft.tools.doctor.facts import Facts
 from tfraft.tools.doctor.rules import examine
 

@@ -8,7 +8,7 @@ from tests.support.node_lab import NOW_S, Lab
 from tfraft.core.requests import ClientQuery, ClientRequest, Consistency
 from tfraft.node.service.slow_log import SlowLog
 from tfraft.store import codec
-from tfraft.store.transactions import join_commands
+from tfraft.support.batch_format import join_commands
 
 
 def encoded(line, *more):

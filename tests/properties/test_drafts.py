@@ -7,8 +7,8 @@ import pytest
 from tests.properties.test_replicas import OTHERS, RARE_WRITES, READS, WAITING, WRITES, command, words_of
 from tests.support.script_lab import Leader
 from tfraft.store import Store, codec, draft
-from tfraft.store.transactions import join_commands
 from tfraft.store.types import chunks, member_index, sorted_set_value
+from tfraft.support.batch_format import join_commands
 
 CALL_ALL = "local all = {} for i, words in ipairs(cmsgpack.unpack(ARGV[1])) do all[i] = redis.pcall(unpack(words)) end "
 

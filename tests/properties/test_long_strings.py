@@ -6,8 +6,9 @@ import pytest
 
 from tfraft.store import MAX_VALUE_BYTES, Store, codec, long_string
 from tfraft.store.snapshots.fingerprint import Fingerprint
-from tfraft.store.transactions import join_commands, transaction
+from tfraft.store.transactions import transaction
 from tfraft.store.watching import KeyPattern, changes_after, page_of_contents
+from tfraft.support.batch_format import join_commands
 
 CHUNK_BYTES = 1024
 CHANGES = [

@@ -11,8 +11,8 @@ from tfraft.store import Store, codec, scanning
 from tfraft.store.scripting.runtime import has_lua
 from tfraft.store.snapshots import snapshot, snapshot_pieces
 from tfraft.store.snapshots.fingerprint import Fingerprint
-from tfraft.store.transactions import replies_in
 from tfraft.store.types import chunked_value, chunks, member_index, moments, score_table, sorted_set_value
+from tfraft.support.batch_format import replies_in
 
 pytestmark = TAKES_SECONDS
 

@@ -3,7 +3,7 @@
 import pytest
 
 from tfraft.store import Store, codec
-from tfraft.store.transactions import join_commands, replies_in
+from tfraft.support.batch_format import join_commands, replies_in
 
 SETS = ["SET a 1", "SET new 2", "SET a 3", "SET h 4", "SET b 8", "SET b 5", "SET s 6", "SET a 7"]
 

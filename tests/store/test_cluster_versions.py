@@ -3,8 +3,9 @@
 import pytest
 
 from tfraft.errors import ForeignData
-from tfraft.store import Store, codec, transactions
+from tfraft.store import Store, codec
 from tfraft.store.sessions import Sessions
+from tfraft.support import batch_format
 
 NEWEST = Store().newest_version
 
@@ -55,7 +56,7 @@ def test_a_newer_command_gets_the_reply_of_a_server_that_does_not_have_it(line):
 
 
 def test_a_newer_command_is_unknown_among_others_in_one_entry():
-    reply = store_of_version(1).apply(transactions.join_commands([encoded("LPUSH key a"), encoded("EXISTS key")]))
+    reply = store_of_version(1).apply(batch_format.join_commands([encoded("LPUSH key a"), encoded("EXISTS key")]))
     assert [part[:20] for part in codec.decode(reply)] == [b"-ERR unknown command", b":0\r\n"]
 
 

@@ -5,7 +5,7 @@ import pytest
 from tfraft.store import Store, codec
 from tfraft.store.commands import transactions
 from tfraft.store.envelope import CommandEnvelope, Registration
-from tfraft.store.session import CUT_REPLY, MAX_STORED_BYTES, OutcomeKind
+from tfraft.store.session import MAX_STORED_BYTES, OutcomeKind
 from tfraft.store.sessions import Sessions
 from tfraft.store.transactions import (
     CUT,
@@ -15,6 +15,7 @@ from tfraft.store.transactions import (
     replies_in,
     split_batch,
 )
+from tfraft.support.batch_format import CUT_REPLY
 
 INCR = codec.encode([b"INCR", b"n"])
 MARK = codec.encode([b"TF.CLIENT", b"name"])

@@ -7,7 +7,8 @@ from tfraft.store import codec, registry
 from tfraft.store.dates import TimeAhead, may_have_date, with_duration
 from tfraft.store.scripting.runner import ScriptLimits, ScriptRunner
 from tfraft.store.store import Store
-from tfraft.store.transactions import join_commands, transaction
+from tfraft.store.transactions import transaction
+from tfraft.support.batch_format import join_commands
 
 AHEAD = TimeAhead(wall_ms=10_000, log_ms=20_000, rate=0.5)
 DATED = {

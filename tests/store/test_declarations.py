@@ -11,7 +11,8 @@ from tfraft.store.command import AS_TWIN, Declarations, is_twin
 from tfraft.store.failures import NoSuchKey
 from tfraft.store.registry import ALL_COMMANDS, COMMANDS, find, register, version_needed
 from tfraft.store.state.database import Database
-from tfraft.store.transactions import join_commands, transaction, version_in
+from tfraft.store.transactions import transaction, version_in
+from tfraft.support.batch_format import join_commands
 
 
 def words(line):

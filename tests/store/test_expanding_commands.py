@@ -6,7 +6,8 @@ from tests.support.script_lab import encoded
 from tfraft.store import codec, registry
 from tfraft.store.growth import contains_expanding
 from tfraft.store.scripting.finding import needs_draft
-from tfraft.store.transactions import join_commands, transaction
+from tfraft.store.transactions import transaction
+from tfraft.support.batch_format import join_commands
 
 SET, MARK = encoded("SET", "plain", 1), encoded("TF.CLIENT", "name")
 EXPANDING = [command for command in registry.COMMANDS.values() if "expands" in command.flags]

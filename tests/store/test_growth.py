@@ -4,7 +4,8 @@ import pytest
 
 from tfraft.store import codec
 from tfraft.store.growth import adds_data
-from tfraft.store.transactions import join_commands, transaction
+from tfraft.store.transactions import transaction
+from tfraft.support.batch_format import join_commands
 
 
 def encoded(line):

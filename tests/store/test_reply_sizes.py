@@ -11,7 +11,8 @@ from tests.support.systems import takes_long
 from tfraft.store import MAX_VALUE_BYTES, Store, codec
 from tfraft.store.replies import MAX_TOGETHER_BYTES, TOO_LARGE
 from tfraft.store.reply_sizes import ANY_NUMBER, IN_TRANSACTION, sizes_of_keys, values_in_reply_to, values_returned
-from tfraft.store.transactions import is_transaction, join_commands, may_have_transaction, transaction
+from tfraft.store.transactions import is_transaction, may_have_transaction, transaction
+from tfraft.support.batch_format import join_commands
 
 FITTING = MAX_TOGETHER_BYTES // MAX_VALUE_BYTES
 

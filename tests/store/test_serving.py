@@ -6,7 +6,8 @@ from tfraft.store import Store, codec, replies
 from tfraft.store.commands.serving import CONFIRM_MS
 from tfraft.store.snapshots.fingerprint import Fingerprint
 from tfraft.store.state.waiters import LATER
-from tfraft.store.transactions import join_commands, replies_in, transaction
+from tfraft.store.transactions import transaction
+from tfraft.support.batch_format import join_commands, replies_in
 
 A1, A2, A3, B1 = "server-a1", "server-a2", "server-a3", "server-b1"
 """Tickets of two servers."""

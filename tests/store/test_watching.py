@@ -6,8 +6,9 @@ from tests.support.systems import takes_long
 from tfraft.client.conversion import value_of
 from tfraft.store import Store, codec, watching
 from tfraft.store.failures import CommandFailed
-from tfraft.store.transactions import join_commands, transaction
+from tfraft.store.transactions import transaction
 from tfraft.store.watching import KeyPattern, changes_after, page_of_contents
+from tfraft.support.batch_format import join_commands
 
 LIMIT_BYTES = 100_000
 

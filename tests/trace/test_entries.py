@@ -5,7 +5,7 @@ import pytest
 from tfraft.core.entry import Entry, EntryKind
 from tfraft.store import codec
 from tfraft.store.envelope import encode_plain
-from tfraft.store.transactions import join_commands
+from tfraft.support.batch_format import join_commands
 from tfraft.trace.entries import LONGEST_TEXT, text_of
 
 SET = codec.encode([b"SET", b"greeting", b"hello world"])

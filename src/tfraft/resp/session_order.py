@@ -14,7 +14,7 @@ from typing import Final
 
 from tfraft.core.requests import Answer
 from tfraft.resp.reply_queue import ReplySlot
-from tfraft.store.transactions import replies_in
+from tfraft.support.batch_format import replies_in
 
 _TWO_REPLIES: Final = b"\x92"
 """The first byte of the reply to a batch (TF.EACH) of two commands. No RESP reply starts with this byte."""

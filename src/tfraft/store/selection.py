@@ -12,7 +12,8 @@ from typing import Final
 from tfraft.store.arguments import to_integer
 from tfraft.store.failures import CommandFailed
 from tfraft.store.state.database import Database
-from tfraft.store.transactions import EACH, EXEC
+from tfraft.store.transactions import EXEC
+from tfraft.support.batch_format import EACH
 
 DATABASES: Final = 16
 """The number of databases."""

@@ -14,7 +14,7 @@ from tfraft.cli.prompt.verbs.log import describe
 from tfraft.clusters.cluster import NodeState
 from tfraft.node.reporting.status import LogEntry, NodeStatus, ObjectStatus, PeerStatus
 from tfraft.store import codec
-from tfraft.store.transactions import join_commands
+from tfraft.support.batch_format import join_commands
 
 
 def change_status(shell: Shell, monkeypatch: pytest.MonkeyPatch, change: Callable[[NodeStatus], NodeStatus]) -> None:

@@ -31,7 +31,7 @@ from tfraft.server.config.transports import peer_factory
 from tfraft.server.node_storage import StateKind, state_file
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope
-from tfraft.store.transactions import join_commands
+from tfraft.support.batch_format import join_commands
 from tfraft.support.system.sockets import user_of
 from tfraft.trace.step import InjectedFault, Network
 

@@ -9,7 +9,7 @@ from tests.support.script_lab import Leader, encoded
 from tests.support.systems import takes_long
 from tfraft.store import Store, codec, replies
 from tfraft.store.scripting import compressed
-from tfraft.store.transactions import join_commands
+from tfraft.support.batch_format import join_commands
 
 pytestmark = pytest.mark.lua
 

@@ -12,7 +12,8 @@ from tfraft.store.scripting.shebang import declares_no_writes
 from tfraft.store.snapshots import snapshot
 from tfraft.store.state.database import Database
 from tfraft.store.state.libraries import Library, LibraryFunction, encode_library
-from tfraft.store.transactions import join_commands, transaction
+from tfraft.store.transactions import transaction
+from tfraft.support.batch_format import join_commands
 
 pytestmark = pytest.mark.lua
 

@@ -3,7 +3,7 @@
 import pytest
 
 from tfraft.store import codec
-from tfraft.store.transactions import join_commands
+from tfraft.support.batch_format import join_commands
 from tfraft.testing.simulator.message_ledger import MessageLedger
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.write_ledger import WriteLedger

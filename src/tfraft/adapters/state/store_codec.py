@@ -5,7 +5,8 @@ from typing import Any, Final
 from tfraft.adapters.state.json_format import Codec
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope
-from tfraft.store.transactions import join_commands, split_commands
+from tfraft.store.transactions import split_commands
+from tfraft.support.batch_format import join_commands
 
 
 def show_command(data: bytes) -> dict[str, Any]:

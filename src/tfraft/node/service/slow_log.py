@@ -13,7 +13,8 @@ from tfraft.node.reporting.status import Sample
 from tfraft.store import codec, registry
 from tfraft.store.command import AS_TWIN
 from tfraft.store.envelope import CommandEnvelope, EnvelopeError
-from tfraft.store.transactions import EACH, EXEC
+from tfraft.store.transactions import EXEC
+from tfraft.support.batch_format import EACH
 from tfraft.support.record import record
 
 THRESHOLD_US: Final = 10_000

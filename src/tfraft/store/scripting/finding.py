@@ -26,7 +26,8 @@ from tfraft.store import codec, registry
 from tfraft.store.growth import compact_start, contains_expanding
 from tfraft.store.refused import why_refused
 from tfraft.store.selection import IN
-from tfraft.store.transactions import EACH, EXEC, commands_in
+from tfraft.store.transactions import EXEC, commands_in
+from tfraft.support.batch_format import EACH
 
 Replace = Callable[[list[bytes]], list[bytes]]
 

@@ -11,7 +11,8 @@ from tfraft.errors import CommandError
 from tfraft.store import codec
 from tfraft.store.command import AS_NULL_ARRAY
 from tfraft.store.selection import IN
-from tfraft.store.transactions import EACH, EXEC, commands_in, replies_in
+from tfraft.store.transactions import EXEC, commands_in
+from tfraft.support.batch_format import EACH, replies_in
 from tfraft.testing.simulator.loops.processor import SLOW_VALUE
 from tfraft.testing.simulator.violation import Violation
 

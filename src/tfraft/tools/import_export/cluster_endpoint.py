@@ -14,7 +14,8 @@ from tfraft.server.health.cluster_status import members_of
 from tfraft.store import codec
 from tfraft.store.registry import SHORT_COMMAND_BYTES, check_limits
 from tfraft.store.selection import in_database
-from tfraft.store.transactions import BEHIND_SLOW, join_commands, replies_in, transaction
+from tfraft.store.transactions import BEHIND_SLOW, transaction
+from tfraft.support.batch_format import join_commands, replies_in
 from tfraft.tools.import_export.endpoint import Endpoint, KeyCount, Replies
 from tfraft.tools.import_export.log_time import log_time_ahead
 from tfraft.tools.import_export.parts import Words

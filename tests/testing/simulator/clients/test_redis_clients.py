@@ -9,8 +9,8 @@ from tfraft.learn.museum.exhibit import Patch, apply_patches
 from tfraft.resp.gateway import write_batcher
 from tfraft.resp.gateway.applied_waits import AppliedWaits
 from tfraft.resp.gateway.write_session import WriteSession
-from tfraft.store import transactions
 from tfraft.store.commands import transactions as transaction_commands
+from tfraft.support import batch_format
 from tfraft.testing.simulator.clients.redis_clients import COUNTER, check_order
 from tfraft.testing.simulator.plan import FaultKind, Workload, draw_plan
 from tfraft.testing.simulator.seeds import run_plan
@@ -45,7 +45,7 @@ def ignored_watched_keys():
 
 
 def reversed_write_batches():
-    return Patch(write_batcher, "join_commands", lambda commands: transactions.join_commands(commands[::-1]))
+    return Patch(write_batcher, "join_commands", lambda commands: batch_format.join_commands(commands[::-1]))
 
 
 def retried_write_with_a_new_sequence_number():

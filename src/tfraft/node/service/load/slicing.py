@@ -1,6 +1,6 @@
 """Shortens a batch of slow built-in commands to one time slice, before it enters the log.
 
-The sender repeats the rest. A batch of Redis clients is split with a TF.CUT (see `store/transactions.py`). In a batch
+The sender repeats the rest. A batch of Redis clients is split with a TF.CUT (see `support/batch_format.py`). In a batch
 that the Python client has combined, the remaining calls are refused.
 """
 
@@ -8,7 +8,8 @@ from typing import Final
 
 from tfraft.core.requests import ClientRequest
 from tfraft.store import codec
-from tfraft.store.transactions import BEHIND_SLOW, join_commands, may_split_before, split_batch, split_commands
+from tfraft.store.transactions import BEHIND_SLOW, may_split_before, split_batch, split_commands
+from tfraft.support.batch_format import join_commands
 
 NOT_EXECUTED: Final = codec.encode([b"TF.REFUSE", BEHIND_SLOW])
 MAX_COMBINED_CALLS: Final = 64

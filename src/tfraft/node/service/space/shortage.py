@@ -8,7 +8,8 @@ from tfraft.errors import Cause
 from tfraft.ports import OnAnswer
 from tfraft.store import codec
 from tfraft.store.growth import OUT_OF_MEMORY, adds_data
-from tfraft.store.transactions import is_tagged_command, join_commands, split_commands
+from tfraft.store.transactions import is_tagged_command, split_commands
+from tfraft.support.batch_format import join_commands
 from tfraft.support.record import record
 
 

@@ -7,7 +7,8 @@ from typing import Final
 
 from tfraft.core.requests import ClientQuery, ClientRequest, Consistency
 from tfraft.store import codec, replies
-from tfraft.store.transactions import join_commands, replies_in, transaction
+from tfraft.store.transactions import transaction
+from tfraft.support.batch_format import join_commands, replies_in
 from tfraft.support.record import record
 from tfraft.testing.judge.history import Reply, Words
 from tfraft.testing.simulator.ledger import result_of_method
