@@ -9,7 +9,15 @@ from hypothesis import strategies as st
 from tests.properties.test_requests_wire import REQUESTS as STRATEGIES
 from tests.properties.test_requests_wire import plain_answers
 from tfraft.adapters.network.tcp.frames import MAX_FRAME_BYTES, FrameKind, FrameReader, frame
-from tfraft.adapters.network.tcp.requests import read_number, read_part, read_request, write_answer, write_request
+from tfraft.adapters.network.tcp.requests import (
+    read_large_answer,
+    read_number,
+    read_part,
+    read_request,
+    write_answer,
+    write_large_answer,
+    write_request,
+)
 from tfraft.adapters.network.wire import protobuf_requests
 from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.adapters.network.wire.protobuf_requests import PIECE_BYTES, UnfitRequest
@@ -64,6 +72,43 @@ def test_answer_and_its_number_round_trip(number: int, answer: Answer, answers: 
     bodies = write_answer(number, whole)
     assert [read_number(body) for body in bodies] == [number] * len(bodies)
     assert joined(bodies) == whole
+
+
+LARGE = Answer(AnswerStatus.OK, b"<" + bytes(70_000) + b">", index=7)
+
+
+@given(numbers, plain_answers)
+def test_large_answer_is_read_by_protobuf_and_without_it(number: int, answer: Answer) -> None:
+    answer = replace(answer, response=LARGE.response)
+    body = b"".join(write_large_answer(number, answer))
+    assert read_number(body) == number
+    assert read_large_answer(body) == joined([body]) == answer
+
+
+@pytest.mark.parametrize("size", [2**16, 2**21 - 7, 2**21 - 6, 2**21 - 1, 2**21])
+def test_large_answer_has_the_bytes_that_protobuf_writes(size: int) -> None:
+    answer = replace(LARGE, response=bytes(size))
+    body = b"".join(write_large_answer(1, answer))
+    assert [body] == write_answer(1, answer)
+    assert read_large_answer(body) == answer
+
+
+def test_large_response_is_written_without_a_copy() -> None:
+    assert any(piece is LARGE.response for piece in write_large_answer(1, LARGE))
+
+
+@pytest.mark.parametrize(
+    "answer",
+    [replace(LARGE, response=b"short"), replace(LARGE, answers=(LARGE,)), replace(LARGE, response=bytes(PIECE_BYTES))],
+    ids=["short", "batch", "in pieces"],
+)
+def test_other_answers_are_left_to_protobuf(answer: Answer) -> None:
+    assert write_large_answer(1, answer) == ()
+    assert not any(map(read_large_answer, write_answer(1, answer)))
+
+
+def test_large_answer_that_is_cut_off_is_left_to_protobuf() -> None:
+    assert read_large_answer(b"".join(write_large_answer(1, LARGE))[:-1]) is None
 
 
 def test_long_answer_is_sent_in_parts_with_a_flag_on_the_last() -> None:

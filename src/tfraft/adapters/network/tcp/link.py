@@ -25,7 +25,7 @@ from tfraft.adapters.network.tcp.frames import (
     write_hello,
     write_login,
 )
-from tfraft.adapters.network.tcp.requests import read_number, read_part, write_identify
+from tfraft.adapters.network.tcp.requests import read_large_answer, read_number, read_part, write_identify
 from tfraft.adapters.network.wire import protobuf_requests
 from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.adapters.network.wire.identity import Claim
@@ -209,6 +209,9 @@ class TcpLink(asyncio.Protocol):
         if pending is None:
             return  # The request was cancelled or has timed out.
         answer, parts = pending
+        if not parts and (large_answer := read_large_answer(body)):
+            settle(answer, large_answer)
+            return
         part, is_last = read_part(body)
         if is_last and not parts:
             messages = part.answers

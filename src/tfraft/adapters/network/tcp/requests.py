@@ -13,6 +13,8 @@ for it again (see `connection_budget.py`).
 The message of a request may begin with the field `sent_at` (see `unread_time.py`).
 """
 
+import re
+from dataclasses import replace
 from struct import Struct
 from typing import Final
 
@@ -22,7 +24,7 @@ from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.wire import protobuf_requests
 from tfraft.adapters.network.wire.entries import MalformedMessage
 from tfraft.adapters.network.wire.identity import Identification
-from tfraft.adapters.network.wire.protobuf_requests import RequestMessage, UnfitRequest
+from tfraft.adapters.network.wire.protobuf_requests import PIECE_BYTES, RequestMessage, UnfitRequest
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, NodeRequest
 
 _NUMBER_AND_KIND: Final = Struct("<QB")
@@ -31,6 +33,11 @@ _WITH_SENT_AT_AND_TIMEOUT: Final = Struct("<QBBdBd")
 _SENT_AT_TAG: Final = 0x79
 _QUERY_TIMEOUT_TAG: Final = 0x29
 """In protobuf, these bytes precede a double in field 15 and in field 5."""
+_NUMBER_BYTES: Final = 8
+_LARGE_RESPONSE_BYTES: Final = 64 * 1024
+_VARINT: Final = rb"[\x80-\xff]{0,4}[\x00-\x7f]"
+_LAST_PART_WITH_RESPONSE: Final = re.compile(rb"\x01\x0a(?P<answer>%b)\x12(?P<response>%b)" % (_VARINT, _VARINT))
+"""The flag of the last part, then the tag and the length of its first Answer, and the same for the response in that."""
 
 REQUEST_KINDS: Final[dict[int, type[RequestMessage]]] = {
     1: pb.ClientRequest,
@@ -137,6 +144,43 @@ def write_answer(number: int, answer: Answer) -> list[bytes]:
     ]
 
 
+def write_large_answer(number: int, answer: Answer) -> tuple[bytes, ...]:
+    """The pieces of the one ANSWER body for an answer with a large response; empty for any other answer.
+
+    Protobuf copies a response five times on its way out, and three times on its way in. This function and
+    `read_large_answer` need one copy together, in the same format. That saves two thirds of a GET of 8 MB."""
+    if answer.answers or not _LARGE_RESPONSE_BYTES <= len(answer.response) < PIECE_BYTES:
+        return ()
+    response_start = b"\x12" + _write_length(len(answer.response))
+    other_fields = protobuf_requests.write_answer(replace(answer, response=b"")).SerializeToString()
+    answer_start = b"\x0a" + _write_length(len(response_start) + len(answer.response) + len(other_fields))
+    pieces = (_NUMBER_AND_KIND.pack(number, True) + answer_start + response_start, answer.response, other_fields)
+    return tuple(filter(None, pieces))  # Older releases of asyncio never finish writing an empty piece.
+
+
+def read_large_answer(body: bytes) -> Answer | None:
+    """The inverse of `write_large_answer`; None if `body` has another form. Raises `MalformedMessage`."""
+    if len(body) < _LARGE_RESPONSE_BYTES or not (found := _LAST_PART_WITH_RESPONSE.match(body, _NUMBER_BYTES)):
+        return None
+    answer_end = found.end("answer") + _read_length(found["answer"])
+    response_end = found.end() + _read_length(found["response"])
+    if not response_end <= answer_end == len(body):
+        return None
+    other_fields = pb.Answer()
+    _parse(other_fields, body, response_end)
+    return replace(protobuf_requests.read_answer(other_fields), response=body[found.end() : response_end])
+
+
+def _write_length(length: int) -> bytes:
+    """A varint of protobuf: seven bits per byte, the lowest first. The top bit says that another byte follows."""
+    *first, last = [length >> shift & 0x7F for shift in range(0, length.bit_length(), 7)]
+    return bytes([*(bits | 0x80 for bits in first), last])
+
+
+def _read_length(varint: bytes) -> int:
+    return sum((byte & 0x7F) << 7 * position for position, byte in enumerate(varint))
+
+
 def write_discarded(number: int) -> bytes:
     """The body of the ANSWER frame that says that a request was discarded."""
     return _NUMBER_AND_KIND.pack(number, False)
@@ -157,8 +201,8 @@ def _unpack_header(body: bytes) -> tuple[int, int]:
     return number, kind
 
 
-def _parse(message: RequestMessage | pb.Answers, body: bytes) -> None:
+def _parse(message: RequestMessage | pb.Answers | pb.Answer, body: bytes, start: int = _NUMBER_AND_KIND.size) -> None:
     try:
-        message.ParseFromString(body[_NUMBER_AND_KIND.size :])
+        message.ParseFromString(body[start:])
     except DecodeError as error:
         raise MalformedMessage(f"invalid {type(message).__name__}: {error}") from None
