@@ -24,6 +24,9 @@ No value or script can imitate it: every other reply of the store is empty, or e
 _encode: Final = msgspec.msgpack.Encoder().encode
 _decode: Final = msgspec.msgpack.Decoder(list[bytes]).decode
 
+VERSION_QUERY: Final = _encode([b"TF.IN", b"0", b"TF.VERSION"])
+"""Asks a server for its cluster versions. A server that replies with `+<newest> <accepted>` also knows batches."""
+
 
 def join_commands(commands: list[bytes]) -> bytes:
     """A command that executes these encoded commands in order."""
