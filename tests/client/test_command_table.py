@@ -3,7 +3,8 @@
 from tfraft import store
 from tfraft.client import command_table, encoded_command
 from tfraft.client.waiting import MAY_WAIT
-from tfraft.store import transactions
+from tfraft.node.service.load.costs import may_take_long
+from tfraft.store import codec, transactions
 from tfraft.store.command import ONE_KEY
 
 
@@ -16,6 +17,14 @@ def test_common_commands_have_the_arguments_and_the_kind_of_their_declarations()
 
 def test_commands_with_large_values_have_one_key():
     assert {store.COMMANDS[name].keys for name in command_table.WITH_LARGE_VALUES} == {ONE_KEY}
+
+
+def test_quick_writes_are_the_short_ones_for_which_a_leader_never_splits_a_batch():
+    def is_quick(name):
+        commands = (codec.encode([name, *[b"1"] * count]) for count in range(20))
+        return not any(map(may_take_long, commands))
+
+    assert set(filter(is_quick, command_table.WITH_SHORT_REPLIES)) == command_table.QUICK_WRITES
 
 
 def test_limits_are_those_of_the_store():
