@@ -18,6 +18,7 @@ from tests.support.server_processes import CALM, eventually
 from tests.support.systems import needs_linux
 from tests.support.tls_site import OptionalTlsSite, with_and_without_tls
 from tests.whole.process.test_disk_full import may_mount
+from tfraft import Overloaded
 
 pytestmark = pytest.mark.process
 
@@ -153,6 +154,21 @@ def test_pipeline_of_small_commands_with_large_results_stops_at_the_limit(site):
     results = days(client.pipeline(transaction=False)).execute(raise_on_error=False)
     assert isinstance(results[-1], redis.exceptions.OutOfMemoryError)
     assert 1 <= client.dbsize() == results.count(0) <= 10
+
+
+def test_each_write_of_a_python_pipeline_has_its_own_outcome_at_the_limit(site):
+    _, client = start(site, *MEMORY_LIMIT)
+    client.mset(dict.fromkeys(range(1000), 1))
+    overfill(client)
+    with site.python_client() as python_client:
+        pipeline = python_client.pipeline(transaction=False, raise_errors=False)
+        for number in range(1000):
+            pipeline.delete(str(number))
+            pipeline.set(str(number), 2)
+        results = pipeline.execute()
+    assert results[::2] == [1] * 1000
+    assert {type(result) for result in results[1::2]} == {Overloaded}
+    assert client.exists(*range(1000)) == 0
 
 
 @with_and_without_tls

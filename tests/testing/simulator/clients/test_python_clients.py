@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from tfraft.client.sending.leader_search import SlidingDeadline
+from tfraft.client.sending.pipeline_batches import BatchWrite
 from tfraft.errors import TOO_LATE_TO_BEGIN, OutcomeUnknown
 from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S, PythonClient
 from tfraft.testing.simulator.mix import DURATION_S, apply_mix
@@ -47,3 +48,20 @@ def test_default_seeds_let_pipelines_wait_for_slow_transfers(monkeypatch):
         if plan.has_rare_cases and plan.has_python_client and not plan.has_drills and not extensions:
             assert run_plan(plan, Trace()).violation is None
     assert extensions
+
+
+@pytest.mark.slow
+def test_default_seeds_repeat_batches_whose_outcome_is_unknown(monkeypatch):
+    next_request = BatchWrite.next_request
+    repeated = []
+
+    def count(write):
+        repeated.append(write)
+        return next_request(write)
+
+    monkeypatch.setattr(BatchWrite, "next_request", count)
+    for seed in range(1, 100):
+        plan = apply_mix(draw_plan(seed, duration_s=DURATION_S))
+        if plan.has_python_client and not repeated:
+            assert run_plan(plan, Trace()).violation is None
+    assert repeated
