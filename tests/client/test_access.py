@@ -47,6 +47,17 @@ async def test_reader_can_observe_and_wait_for_streams_but_not_hold_a_lock(serve
         assert await reading == {b"s": [[b"1-1", [b"f", b"v"]]]}
 
 
+async def test_pipeline_of_a_reader_has_its_reads_answered_and_each_write_refused(served):
+    async with served() as (connect, _), await connect("rita") as reader:
+        for _ in range(2):  # The second pipeline has batches.
+            pipeline = reader.pipeline(transaction=False, raise_errors=False)
+            pipeline.exists("n")
+            pipeline.incr("n")
+            pipeline.incr("n")
+            pipeline.exists("n")
+            assert list(map(type, await pipeline.execute())) == [int, Refused, Refused, int]
+
+
 async def test_client_continues_with_the_new_role_of_its_user(served, tmp_path):
     async with served() as (connect, guard), await connect("rita") as client:
         users_file(tmp_path / "users.toml", {"rita": Rank.WRITE})
