@@ -10,12 +10,10 @@ from tfraft.store.sessions import Sessions
 from tfraft.store.transactions import (
     CUT,
     is_tagged_command,
-    join_commands,
     may_split_before,
-    replies_in,
     split_batch,
 )
-from tfraft.support.batch_format import CUT_REPLY
+from tfraft.support.batch_format import CUT_REPLY, join_commands, replies_in
 
 INCR = codec.encode([b"INCR", b"n"])
 MARK = codec.encode([b"TF.CLIENT", b"name"])

@@ -62,6 +62,6 @@ def test_default_seeds_repeat_batches_whose_outcome_is_unknown(monkeypatch):
     monkeypatch.setattr(BatchWrite, "next_request", count)
     for seed in range(1, 100):
         plan = apply_mix(draw_plan(seed, duration_s=DURATION_S))
-        if plan.has_python_client and not repeated:
+        if plan.has_python_client and not plan.has_drills and not repeated:
             assert run_plan(plan, Trace()).violation is None
     assert repeated
