@@ -50,7 +50,7 @@ PROMISING = {
     "during-a-transfer": lambda plan: plan.transfer_every_s,
     "ahead-of-the-log": lambda plan: plan.has_races,
     "session-run": lambda plan: plan.redis_programs,
-    "own-session|^pace": lambda plan: plan.has_small_limits,
+    "own-session|^pace|^overdue": lambda plan: plan.has_small_limits,
     "^batch-(chain|over|is-sent)": lambda plan: plan.overlaps,
     "^version-(?!leaves)": lambda plan: plan.upgrade_every_s,
     "^limit": lambda plan: plan.shortage_every_s,
