@@ -28,6 +28,8 @@ class UnsentWrite:
     values: int
     caller: Caller | None
     is_read: bool
+    arrived_at: float
+    """The `arrived_at` of its batch."""
 
     @property
     def size_bytes(self) -> int:
