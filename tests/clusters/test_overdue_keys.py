@@ -7,9 +7,12 @@ import pytest
 from tests.support.cluster_lab import caught_up, leader_of, make, others
 from tests.support.overdue import BALLAST, slow_removal  # noqa: F401
 from tfraft import AsyncClient, ChangeKind, Consistency
+from tfraft.store import codec
 from tfraft.store.state import database
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.usefixtures("slow_removal")]
+
+ACQUIRE_AND_CRASH = codec.encode([b"TF.ACQUIRE", b"tf-raft:lock:a", b"crashed", b"3600000", b""])
 
 
 async def expire_behind_ballast(client, *commands):
@@ -43,14 +46,25 @@ async def test_no_read_finds_an_overdue_key(consistency):
         assert min(key_counts(cluster)) > 100
 
 
+async def test_a_failed_holder_disappears_for_its_observers_before_other_overdue_fields():
+    async with make("memory") as cluster:
+        client = AsyncClient(cluster.client)
+        await cluster.client.apply(ACQUIRE_AND_CRASH, 10)
+        holders = client.observe_holders()
+        await anext(holders)
+        await expire_behind_ballast(client, ("HPEXPIRE", "tf-raft:lock:a", 2, "FIELDS", 1, "crashed"))
+        assert await asyncio.wait_for(anext(holders), 1) == {}
+        await holders.aclose()
+
+
 async def test_a_lock_passes_on_while_its_last_holder_is_overdue():
     async with make("memory") as cluster:
         client = AsyncClient(cluster.client)
-        await client.lock("a", 3600).acquire()
-        [holder] = await client.hkeys("tf-raft:lock:a")
+        await cluster.client.apply(ACQUIRE_AND_CRASH, 10)
         waiter = asyncio.create_task(client.lock("a", 3600).acquire())
         await asyncio.sleep(1)
-        await expire_behind_ballast(client, ("HPEXPIRE", "tf-raft:lock:a", 2, "FIELDS", 1, holder))
+        other_locks = [("HSETEX", f"tf-raft:lock:{number}", "PX", 1, "FIELDS", 1, "f", "v") for number in range(300)]
+        await expire_behind_ballast(client, *other_locks, ("HPEXPIRE", "tf-raft:lock:a", 2, "FIELDS", 1, "crashed"))
         assert waiter.done()
 
 

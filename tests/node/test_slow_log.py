@@ -7,7 +7,7 @@ import pytest
 from tests.support.node_lab import NOW_S, Lab
 from tfraft.core.requests import ClientQuery, ClientRequest, Consistency
 from tfraft.node.service.slow_log import SlowLog
-from tfraft.store import codec
+from tfraft.store import Store, codec
 from tfraft.support.batch_format import join_commands
 
 
@@ -29,6 +29,21 @@ def test_node_logs_writes_and_reads_that_reach_the_threshold():
     lab.ask(ClientQuery(encoded("GET a"), Consistency.STALE, max_staleness_s=1e9))
     found = [(one.number, one.time_s, one.words) for one in lab.node.service.slow_log.commands]
     assert found == [(1, NOW_S, [b"GET", b"a"]), (0, NOW_S, [b"SET", b"a", b"1"])]
+
+
+def test_the_removal_of_expired_keys_does_not_count_for_the_next_command():
+    class SlowToAdvance(Store):
+        def advance(self, time_ms):
+            super().advance(time_ms)
+            seconds[0] += 1
+
+    seconds = [0.0]
+    lab = Lab(machine=SlowToAdvance()).lead()
+    lab.node._applier._stopwatch = lambda: seconds[0]
+    lab.ask(ClientRequest(encoded("SORT l")))
+    lab.commit(2)
+    assert seconds == [1]
+    assert not lab.node.service.slow_log.commands
 
 
 def test_leader_logs_a_script_and_then_its_writes():

@@ -64,6 +64,10 @@ GETEX k|HGETEX k FIELDS 1 site|SORT k ALPHA|BITFIELD k GET u8 0|XREAD STREAMS k 
 HSETEX k FXX PX 9 FIELDS 1 site 1|HPEXPIRE k 0 FIELDS 2 a code|HDEL k a code|PEXPIRE k 0|RENAME k k|SET k v KEEPTTL
 XGROUP CREATE k workers 0 MKSTREAM|SET k v PXAT 5|TF.DIGEST|HSCAN k 0 COUNT 99|SCAN 0 COUNT 99|HRANDFIELD k 99
 """
+HASH_WRITES = corpus.templates("""
+HPERSIST k FIELDS 1 f|HGETEX k PERSIST FIELDS 1 f|HGETEX k PX 5 FIELDS 1 f|HPEXPIRE k 5 XX FIELDS 1 f|RENAME k new
+HPEXPIRE k 0 FIELDS 1 f|HSETEX k FNX PX 5 FIELDS 1 f 3|HSETEX k KEEPTTL FIELDS 1 f 3|COPY k new|TF.RENEW k f 5|HDEL k f
+""")
 
 
 def commands_of(source):
@@ -116,11 +120,24 @@ def test_each_command_treats_overdue_keys_and_fields_as_missing(source, monkeypa
             assert contents_of(new) == contents_of(old), (words, case)
 
 
+@pytest.mark.parametrize("line", HASH_WRITES)
+def test_a_hash_that_has_lost_its_deadlines_acts_like_its_copy_from_a_snapshot(line, monkeypatch):
+    """The two have different classes."""
+    monkeypatch.setattr(database, "EXPIRED_AT_ONCE", 0)
+    store, restored = Store(), Store()
+    prepare(store, map(words_of, ["HSETEX k PX 99 FIELDS 1 f 1", "HSET k f 2", "SET other v PX 1"]))
+    restored.restore(store.snapshot())
+    for one in store, restored:
+        one.apply(codec.encode(words_of(line)))
+    assert restored.digest() == store.digest()
+
+
 # --- Random histories ---
 
 EXPIRING = corpus.templates("""
 PEXPIRE <any> <time>|HPEXPIRE <hash> <time> FIELDS 3 <member> <member> <member>|TF.RENEW <hash> <member> <time>
 HSETEX <hash> PX <time> FIELDS 3 <member> 1 <member> 2 <member> 3|HPEXPIRE <hash> 0 FIELDS 2 <member> <member>
+HSETEX tf-raft:lock:a PX <time> FIELDS 1 <member> 1|HSETEX one PX 9999 FIELDS 1 f 1|HSET one f 2|HPERSIST one FIELDS 1 f
 """)
 BALLAST = [f"SET b{number} v PX 1" for number in range(40)]
 BALLAST += [f"HSETEX h{number} PX 1 FIELDS 1 f v" for number in range(40)]
@@ -168,6 +185,7 @@ def test_a_replica_that_reads_and_takes_snapshots_has_the_same_state(history):
     for time_ms, command in history:
         store.advance(time_ms)
         corpus.assert_same_reply(replica.apply(time_ms, command), store.apply(command), command)
+        assert replica.store.first_database.overdue == store.first_database.overdue, command
     replica.finish_snapshot()
     assert replica.store.digest() == store.digest()
     assert corpus.fingerprint_of(replica.store) == corpus.fingerprint_of(store)

@@ -109,6 +109,18 @@ def test_cluster_version_7_removes_all_expired_keys_at_once(store, run, ask):
     assert stored_fields(store) == 1
 
 
+@pytest.mark.parametrize(("version", "order"), [(7, [b"a", b"tf-raft:lock:b"]), (8, [b"tf-raft:lock:b", b"a"])])
+def test_locks_end_before_other_hashes_since_version_8(store, run, monkeypatch, version, order):
+    monkeypatch.setattr(database, "EXPIRED_AT_ONCE", 100)
+    store.version = version
+    run("HSETEX a PX 10 FIELDS 1 f v")
+    run("HSETEX tf-raft:lock:b PX 11 FIELDS 1 f v")
+    changed = []
+    store.feed.observe(changed.append)
+    store.advance(NOW_MS + 11)
+    assert list(dict.fromkeys(changed)) == order
+
+
 # --- An overdue key ---
 
 

@@ -107,4 +107,4 @@ def _put(database: Database, key: bytes, contender: bytes, entry: bytes, duratio
         contenders.least = min(first, entry)
     contenders[contender] = entry
     contenders.deadlines.put(contender, deadline_ms)
-    database.put_expiring(key, contenders, event)
+    database.put_expiring(key, contenders, event, new_deadlines=1)
