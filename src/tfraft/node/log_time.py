@@ -5,6 +5,7 @@ is late enough; no server uses its own clock. If many keys end together, further
 """
 
 from collections.abc import Callable
+from math import inf
 from typing import Final
 
 from tfraft.core.requests import Answer, ClientRequest
@@ -14,6 +15,8 @@ from tfraft.store.sessions import Sessions
 
 PAUSE_S: Final = 0.1
 """Minimum interval between entries that only advance the time, so that keys with similar deadlines expire together."""
+SHORT_PAUSE_S: Final = 0.05
+"""The same if the next deadline directly follows log time, as it does while the store has overdue keys."""
 
 MIN_WAIT_S: Final = 0.001
 MAX_WAIT_S: Final = 3600.0
@@ -46,7 +49,7 @@ class LogTime:
         """Whether proposing is paused, as during CLIENT PAUSE. Call `watch` after a change."""
         self.is_outdated = False
         """Whether `watch` must be called even if no entry was applied."""
-        self._not_before = loop.time()
+        self._proposed_at = -inf
 
     def watch(self, *, is_leader: bool) -> None:
         """Set the timer to the next deadline, or cancel it if this server is not the leader.
@@ -73,7 +76,8 @@ class LogTime:
         if self._deadline_ms is not None:
             left_s = (self._deadline_ms - self._clock.now_ms()) / 1000
             at = self._loop.time() + min(max(left_s, MIN_WAIT_S), MAX_WAIT_S)
-            self._timer = self._loop.call_at(max(at, self._not_before), self._on_timer)
+            pause_s = SHORT_PAUSE_S if self._deadline_ms == self._machine.time_ms + 1 else PAUSE_S
+            self._timer = self._loop.call_at(max(at, self._proposed_at + pause_s), self._on_timer)
 
     def _on_timer(self) -> None:
         self._timer = None
@@ -82,7 +86,7 @@ class LogTime:
             return
         self._deadline_ms = None
         self._in_flight = True
-        self._not_before = self._loop.time() + PAUSE_S
+        self._proposed_at = self._loop.time()
         self._request(ClientRequest(b""), self._on_answer)
 
     def _on_answer(self, answer: Answer) -> None:
