@@ -21,19 +21,19 @@ async def expire_behind_ballast(client, *commands):
     for command in (*BALLAST, *commands):
         pipeline.execute_command(*command)
     await pipeline.execute()
-    await asyncio.sleep(1)
+    await asyncio.sleep(0.5)
 
 
 def key_counts(cluster):
     return [len(cluster.machine_of(member.server_id).first_database) for member in cluster.members]
 
 
-async def test_an_idle_cluster_removes_overdue_keys_with_twenty_entries_per_second(monkeypatch):
+async def test_an_idle_cluster_removes_overdue_keys_with_forty_entries_per_second(monkeypatch):
     monkeypatch.setattr(database, "EXPIRED_AT_ONCE", 10)
     async with make("memory") as cluster:
         client = AsyncClient(cluster.client)
         await client.execute("MSETEX", 220, *(word for key in range(220) for word in (key, "v")), "PX", 1)
-        await asyncio.sleep(1.5)
+        await asyncio.sleep(0.8)
         assert key_counts(cluster) == [0, 0, 0]
 
 

@@ -15,7 +15,7 @@ from tfraft.store.sessions import Sessions
 
 PAUSE_S: Final = 0.1
 """Minimum interval between entries that only advance the time, so that keys with similar deadlines expire together."""
-SHORT_PAUSE_S: Final = 0.05
+SHORT_PAUSE_S: Final = 0.025
 """The same if the next deadline directly follows log time, as it does while the store has overdue keys."""
 
 MIN_WAIT_S: Final = 0.001
