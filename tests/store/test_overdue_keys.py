@@ -191,3 +191,51 @@ def test_the_encoding_of_a_hash_ignores_the_deadlines_of_overdue_fields(store, r
     run("HSET h stays v")
     store.advance(NOW_MS + 20)
     assert ask("OBJECT ENCODING h") == "listpack"
+
+
+def test_a_write_to_an_overdue_key_starts_a_new_one(late, ask):
+    assert [ask("INCR late"), ask("TTL late")] == [1, -1]
+
+
+def test_deleting_an_overdue_key_finds_nothing(late, ask):
+    assert [ask("DEL late"), ask("DBSIZE")] == [0, 0]
+
+
+@pytest.mark.parametrize("key", ["19", "h"])
+def test_a_key_gets_a_new_version_when_it_or_a_field_becomes_overdue(store, run, ask, key):
+    set_keys(run, 19)
+    run("SET 19 v PX 12")
+    set_fields(run, 20, key="other")
+    run("HSET h stays v")
+    run("HSETEX h PX 12 FIELDS 1 f v")
+    before = ask(f"TF.VERSIONS {key}")
+    store.advance(NOW_MS + 12)
+    assert ask(f"TF.VERSIONS {key}") != before
+
+
+# --- A hash with overdue fields ---
+
+
+@pytest.fixture
+def partly_overdue(store, run):
+    """The hash `h` has overdue fields, and one that expires later."""
+    set_fields(run, 20)
+    run("HSETEX h PX 100 FIELDS 1 later v")
+    store.advance(NOW_MS + 20)
+
+
+@pytest.mark.parametrize(
+    ("line", "reply"), [("HSCAN h 0", ["0", ["later", "v"]]), ("HRANDFIELD h", "later"), ("HKEYS h", ["later"])]
+)
+def test_a_read_skips_overdue_fields(partly_overdue, ask, line, reply):
+    assert ask(line) == reply
+
+
+@pytest.mark.parametrize("line", ["COPY h h DB 1", "MOVE h 1"])
+def test_overdue_fields_do_not_reach_another_database(partly_overdue, run, ask, line):
+    run(line)
+    assert ask("TF.IN 1 HKEYS h") == ["later"]
+
+
+def test_the_next_deadline_of_a_hash_ignores_overdue_fields(partly_overdue, store):
+    assert store.first_database.field_deadline_of(b"h") == NOW_MS + 100
