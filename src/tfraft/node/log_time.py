@@ -16,7 +16,7 @@ from tfraft.store.sessions import Sessions
 PAUSE_S: Final = 0.1
 """Minimum interval between entries that only advance the time, so that keys with similar deadlines expire together."""
 SHORT_PAUSE_S: Final = 0.025
-"""The same if the next deadline directly follows log time, as it does while the store has overdue keys."""
+"""The interval if the next deadline is 1 ms after log time, as it is while the store has overdue keys."""
 
 MIN_WAIT_S: Final = 0.001
 MAX_WAIT_S: Final = 3600.0
