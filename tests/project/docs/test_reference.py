@@ -83,7 +83,6 @@ def test_the_readme_connects_to_the_default_port_of_start():
 
 
 def test_the_guides_stay_short():
-    """A guide takes five minutes to read, or ten if it has several tasks. Details belong in the reference."""
-    limits = {"docs/teaching.md": 2000}
+    """A guide takes five minutes to read. Details belong in the reference."""
     words = {page: len(text.split()) for page, text in PAGES.items() if re.fullmatch(r"docs/[^/]+\.md", page)}
-    assert {page: count for page, count in words.items() if count > limits.get(page, 1200)} == {}
+    assert {page: count for page, count in words.items() if count > 1200} == {}

@@ -61,7 +61,7 @@ def test_what_a_server_needs_is_put_in_its_place_as_the_page_says(tmp_path: Path
 @pytest.mark.slow
 def test_bugs_and_seeds_are_run_as_the_pages_say(shell: Shell) -> None:
     shell.run(the_block("docs/reference/museum.md", "tf-raft museum").typed(), failure_is_told=False)
-    shell.run(the_block("docs/simulator.md", "tf-raft simulate").typed({"2000": "4"}), failure_is_told=False)
+    shell.run(the_block("docs/testing.md", "tf-raft simulate").typed({"2000": "4"}), failure_is_told=False)
 
 
 @pytest.mark.slow
@@ -70,7 +70,7 @@ def test_a_seed_that_fails_is_told_as_the_page_says(
 ) -> None:
     """Save for the lines that are set in: which facts and which faults depends on the seed."""
     monkeypatch.chdir(tmp_path)
-    page = the_block("docs/simulator.md", "seed 0").text.splitlines()
+    page = the_block("docs/testing.md", "seed 0").text.splitlines()
     told = [line for line in page if line[:3] not in ("  …", "   ")]
     with EXHIBITS["any-log-is-good-enough"].activated():
         assert run(["simulate", "--seeds", "0..9", "--until-failure", "--shrink", "2"]) == ExitCode.VIOLATION
