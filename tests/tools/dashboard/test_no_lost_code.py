@@ -23,11 +23,15 @@ STARTERS = {name: task_and_code(STEPS[name].start)[1] for name in ("election", "
 """These steps open without Python."""
 TALL = {"width": 1280, "height": 3000}
 """The editor draws only the lines that are nearly in view."""
+ALL_LINES = """() => !document.querySelector(".cm-gap")
+    && [...document.querySelectorAll(".cm-line")].map((line) => line.textContent)"""
+"""For a frame after a new text or size, the editor has a gap in place of the lines that it expects to be out of view."""
 STORAGE = "JSON.stringify(Object.entries(localStorage).sort())"
 
 
 async def text_of(tab):
-    return "\n".join(await tab.locator(".cm-line").all_text_contents())
+    lines = await tab.wait_for_function(ALL_LINES)
+    return "\n".join(await lines.json_value())
 
 
 async def expect_text(tab, text):
