@@ -193,6 +193,21 @@ def test_no_frame_shows_a_cut_row_while_the_lists_grow():
     run(story(), LIMIT_S)
 
 
+def test_no_frame_shows_a_cut_row_while_the_lists_shrink():
+    async def story():
+        async with dashboard() as (_, url), browsing(url, "laptop-shrinking", LAPTOP, may_complain=True) as page:
+            await expect(leader_in(page)).to_be_visible()
+            for command in ("SET a 1", "SET b 2", "SET c 3"):
+                await send(page, command)
+            await page.evaluate(RECORD_CUT_ROWS)
+            await press(page, "More controls")
+            await expect(page.locator("#inspector table")).to_be_visible()
+            await page.evaluate(CUT_ROWS)
+            assert await page.evaluate("[...cutRows]") == []
+
+    run(story(), LIMIT_S)
+
+
 def test_no_row_of_a_story_is_cut_on_a_small_laptop():
     async def story():
         async with (
