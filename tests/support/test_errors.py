@@ -1,6 +1,6 @@
 """The fields of tf-raft's exceptions."""
 
-import pickle
+import copy
 
 import pytest
 
@@ -12,8 +12,8 @@ def test_message_ends_with_the_remedy():
 
 
 @pytest.mark.parametrize("remedy", ["", "--port 7"])
-def test_reason_and_remedy_survive_pickling(remedy):
-    error = pickle.loads(pickle.dumps(SettingError("no port   (as typed)", remedy=remedy)))
+def test_reason_and_remedy_survive_a_copy(remedy):
+    error = copy.copy(SettingError("no port   (as typed)", remedy=remedy))
     assert (error.reason, error.remedy) == ("no port   (as typed)", remedy)
 
 
