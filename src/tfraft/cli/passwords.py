@@ -21,10 +21,12 @@ def password_of(user: str, file: str | None) -> bytes:
             os.stat(file)
         except OSError as error:  # The message must not have the name: it may be the password itself.
             problem = f"the file with the password of {user} cannot be read: {error.strerror}"
-            raise SettingError(f"{problem}   (give the name of a file, not the password)") from None
+            raise SettingError(problem, remedy="give the name of a file, not the password") from None
         return _first_line(file, read_secret(Path(file)))
     if not can_ask_for_password():
-        raise SettingError(f"{user} needs a password, and there is no terminal to enter it   (--password-file FILE)")
+        raise SettingError(
+            f"{user} needs a password, and there is no terminal to enter it", remedy="--password-file FILE"
+        )
     return _prompt(f"password of {user}: ")
 
 

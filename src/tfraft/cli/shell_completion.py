@@ -72,8 +72,8 @@ def _install_and_exit(context: click.Context, option: click.Parameter, is_given:
             path = _install(shell, _script(context.command, shell))
         except OSError as error:
             raise SettingError(
-                f"{error.filename or 'the script'} cannot be written: {error.strerror}   "
-                "(tf-raft --show-completion prints the script)"
+                f"{error.filename or 'the script'} cannot be written: {error.strerror}",
+                remedy="tf-raft --show-completion prints the script",
             ) from None
         click.echo(f"{shell.name} completion installed in {path}")
         click.echo("Completion will take effect once you restart the terminal")

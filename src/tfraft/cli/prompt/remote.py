@@ -14,7 +14,6 @@ from tfraft.cli.prompt.verb import Context
 from tfraft.cli.prompt.verbs.table import VERBS
 from tfraft.cli.signals import Signals, run_until_signal
 from tfraft.clusters.remote.cluster import RemoteCluster
-from tfraft.errors import CommandError
 from tfraft.support.terminal.escapes import as_word, escaped
 from tfraft.support.terminal.streams import print_to_stderr
 
@@ -27,9 +26,7 @@ async def run_verb(
     A failure is one line on standard error, or with JSON an answer on standard output.
 
     Raises CommandError for invalid arguments, before any request."""
-    verb = VERBS[name]
-    if not verb.takes(len(args)):
-        raise CommandError(f"{name} has wrong arguments. Usage: {verb.usage}   (such as {verb.example})")
+    VERBS[name].require_count(len(args))
     words = [os.fsencode(arg) for arg in args]
 
     async def work(signals: Signals) -> ExitCode:

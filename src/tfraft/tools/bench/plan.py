@@ -75,7 +75,7 @@ def validate_plan(plan: LoadPlan) -> LoadPlan:
             "--value-size"
         )
     if not 0 <= plan.reads <= 1:
-        raise SettingError(f"--reads must be from 0 to 1, not {plan.reads:g}   (--reads 0.9)")
+        raise SettingError(f"--reads must be from 0 to 1, not {plan.reads:g}", remedy="--reads 0.9")
     if plan.rate is not None and not 0 < plan.rate <= 10_000_000:
         raise SettingError(f"--rate must be above 0 and at most 10000000 requests per second, not {plan.rate:g}")
     if plan.read_mode is not None:
@@ -99,4 +99,4 @@ def _check_range(option: str, number: int, least: int, most: int) -> None:
 
 def _check_read_mode(text: str) -> None:
     if not re.fullmatch(r"linearizable|lease|follower|stale:[0-9]{1,9}(\.[0-9]{1,9})?", text):
-        raise SettingError(f'--read-mode must be {_READ_MODES}, not "{escaped(text)}"   (--read-mode stale:5)')
+        raise SettingError(f'--read-mode must be {_READ_MODES}, not "{escaped(text)}"', remedy="--read-mode stale:5")

@@ -67,7 +67,7 @@ async def connect(address: str, credentials: Credentials = NO_CREDENTIALS) -> As
     except TimeoutError:
         raise Unavailable(f"{address} does not answer") from None
     except Unavailable:
-        raise Unavailable(f"{address} is not a Redis port, or requires TLS   (--tls-ca FILE)") from None
+        raise Unavailable(f"{address} is not a Redis port, or requires TLS", remedy="--tls-ca FILE") from None
     except ssl.SSLError as error:
         raise Unavailable(f"{address}: TLS handshake failed: {handshake_problem(error)}") from None
     except OSError:

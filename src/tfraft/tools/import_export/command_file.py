@@ -117,7 +117,7 @@ class CommandFile:
             try:
                 marks.add(words)
             except DataError as error:
-                self._refuse(line, str(error))
+                self._refuse(line, error.reason, error.remedy)
             name = words[0].upper() if len(words) == 1 else None
             if name == b"MULTI":
                 if multi_line:
@@ -137,7 +137,7 @@ class CommandFile:
         self.has_end_mark = marks.has_just_ended
         # Editors often leave out the last line ending. But in a pipe, it is a sign that the writing program has failed.
         if self._source.is_from_pipe and not self.ends_its_line:
-            self._refuse(self._line, "the pipe ends within this line   (if it is whole, add a line ending)")
+            self._refuse(self._line, "the pipe ends within this line", "if it is whole, add a line ending")
 
     def _writes(self, commands: Iterable[tuple[int, Words]]) -> Iterator[tuple[_FileWrite, Command]]:
         """The writes among `commands`, each with its declaration. Follows SELECT, and refuses unknown commands."""
@@ -202,7 +202,7 @@ class CommandFile:
             for typed in text.splitlines():  # Lines can also end with CR alone.
                 self._line += 1
                 if b"\0" in typed:  # The parser would stop there. A crash can leave zeros at the end of a file.
-                    self._refuse(self._line, 'a zero byte, so the file is damaged   (in an argument, write "\\x00")')
+                    self._refuse(self._line, "a zero byte, so the file is damaged", 'in an argument, write "\\x00"')
                 found = [] if typed.lstrip().startswith(b"#") else split_inline(typed)
                 if found is None:
                     self._refuse(self._line, "a quote is not closed, or not followed by a space")
@@ -235,8 +235,8 @@ class CommandFile:
             words.append(word)
         return words
 
-    def _refuse(self, line: int, problem: str) -> NoReturn:
-        raise DataError(f"{self._source.name}, line {line}: {problem}")
+    def _refuse(self, line: int, problem: str, remedy: str = "") -> NoReturn:
+        raise DataError(f"{self._source.name}, line {line}: {problem}", remedy=remedy)
 
 
 def _created_by(command: Command, words: Words) -> list[bytes]:

@@ -59,7 +59,7 @@ class MarkChecker:
             raise DataError("the start of this export is missing")
         elif words != end_mark(self._checksum):
             hint = "if you have edited it, remove the ECHO commands at its start and end"
-            raise DataError(f"the export does not match its checksum   ({hint})")
+            raise DataError("the export does not match its checksum", remedy=hint)
         else:
             self._checksum = None
             self.has_just_ended = True

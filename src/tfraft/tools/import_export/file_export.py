@@ -33,7 +33,7 @@ def export_to_file(target: str, settings: MoveSettings, observer: MoveObserver) 
         raise SettingError(f"{path} is a directory; an export is a file, such as {path / 'data.resp'}")
     is_used = not place.is_standard_output and path.is_file() and path.stat().st_size > 0
     if is_used and settings.existing is ExistingData.REFUSE:
-        raise DataError(f"{path} already exists; nothing was changed   (--replace)")
+        raise DataError(f"{path} already exists; nothing was changed", remedy="--replace")
     with _creating(place) as sink, closing(BackgroundLoop()) as loop:
         status = loop.run(partial(_latest_status, settings))
         total = sum(int(value) for name, _, value in (status.metrics if status else ()) if name == "store_keys")

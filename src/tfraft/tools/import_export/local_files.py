@@ -94,7 +94,7 @@ def reporting_write_errors() -> Iterator[None]:
         yield
     except OSError as error:
         hint = "TMPDIR chooses its directory"
-        raise MoveFailed(f"the source cannot be copied to a temporary file: {error.strerror}   ({hint})") from None
+        raise MoveFailed(f"the source cannot be copied to a temporary file: {error.strerror}", remedy=hint) from None
 
 
 @contextmanager

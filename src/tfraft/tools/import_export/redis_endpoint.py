@@ -276,19 +276,19 @@ class RedisEndpoint(RedisSide):
             yield
         except exceptions.AuthenticationError as error:
             hint = "--redis-password-file FILE, or redis://USER:PASSWORD@HOST"
-            raise Unavailable(f"{self.name} refuses the login: {_text_of(error)}   ({hint})") from None
+            raise Unavailable(f"{self.name} refuses the login: {_text_of(error)}", remedy=hint) from None
         except (exceptions.RedisError, OSError) as error:
             if isinstance(error.__context__, ssl.SSLCertVerificationError):
-                hint = "   (--redis-tls-ca FILE)"
+                hint = "--redis-tls-ca FILE"
             elif isinstance(error.__context__, ConnectionResetError) and not self._uses_tls:
-                hint = "   (for TLS, use rediss://)"
+                hint = "for TLS, use rediss://"
             elif self._uses_tls and "Timeout connecting" in str(error):
-                hint = "   (without TLS, use redis://)"
+                hint = "without TLS, use redis://"
             elif self._uses_tls and "ssl_certfile" not in self.options and _CLOSED.search(str(error)):
-                hint = "   (if it requires a client certificate: --redis-tls-cert FILE)"
+                hint = "if it requires a client certificate: --redis-tls-cert FILE"
             else:
                 hint = ""
-            raise Unavailable(f"no answer from {self.name}: {_text_of(error)}{hint}") from None
+            raise Unavailable(f"no answer from {self.name}: {_text_of(error)}", remedy=hint) from None
 
 
 def _log_in_after_an_answer(connection: Any) -> None:

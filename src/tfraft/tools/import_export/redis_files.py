@@ -215,7 +215,8 @@ def _is_single_rdb_file(source: InputFile, start: bytes) -> bool:
     if _BASE_FIELD in start:
         raise DataError(
             f"{source.name} is the base of an append-only file, without the later writes: import the whole "
-            f"appendonlydir   ({_ONLY_THIS_PART})"
+            "appendonlydir",
+            remedy=_ONLY_THIS_PART,
         )
     if source.path is not None:
         _refuse_outdated(source.path, start)
@@ -246,7 +247,7 @@ def _refuse_part(path: Path) -> None:
                 raise DataError(f"{path} is only one part of an append-only file: import the directory {path.parent}")
     if _PART_NAME.search(path.name):
         raise DataError(
-            f"{path} is only one part of an append-only file: import the whole appendonlydir   ({_ONLY_THIS_PART})"
+            f"{path} is only one part of an append-only file: import the whole appendonlydir", remedy=_ONLY_THIS_PART
         )
 
 
@@ -264,7 +265,7 @@ def _refuse_outdated(path: Path, start: bytes) -> None:
             if other.stat().st_size and other.stat().st_mtime > saved_at:
                 newer = other if other.parent == path.parent else other.parent
                 hint = "if you want the RDB file, give it another name"
-                raise DataError(f"{path} is older than the append-only file beside it: import {newer}   ({hint})")
+                raise DataError(f"{path} is older than the append-only file beside it: import {newer}", remedy=hint)
 
 
 def _is_append_only(commands: Iterator[Words], is_named_aof: bool) -> bool:

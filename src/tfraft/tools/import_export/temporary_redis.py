@@ -78,13 +78,14 @@ def serve_files(
             try:
                 while not _has_loaded(server):
                     if process.poll() is not None:
-                        raise DataError(f"{found} cannot read {files.name}: {_explain(_text_in(log), files)}")
+                        problem, remedy = _explain(_text_in(log), files)
+                        raise DataError(f"{found} cannot read {files.name}: {problem}", remedy=remedy)
                     observer.progress("waiting for redis-server to read the file", 0, None)
                     time.sleep(_POLL_S)
                 if failed := _FAILED_COMMAND.search(_text_in(log)):
                     reply, command = failed.groups()
                     problem = f"{command.upper()} fails with {reply.lstrip('-').strip()}"
-                    raise DataError(f"{found} cannot read all of {files.name}: {problem}   ({_NEWER})")
+                    raise DataError(f"{found} cannot read all of {files.name}: {problem}", remedy=_NEWER)
                 yield server
             finally:
                 process.kill()
@@ -101,7 +102,7 @@ def _find_program(program: str | None, files: RedisFiles) -> str:
         if found := which(name):
             return os.path.abspath(found)
     kind = "an append-only file" if files.settings else "an RDB file"
-    raise SettingError(f"{kind} is read by {names[0]}, which is not installed   (--redis-server PROGRAM)")
+    raise SettingError(f"{kind} is read by {names[0]}, which is not installed", remedy="--redis-server PROGRAM")
 
 
 def _command(program: str, files: RedisFiles) -> list[str]:
@@ -129,10 +130,10 @@ def _text_in(log: IO[bytes]) -> str:
     return log.read(_LOG_BYTES).decode(errors="replace")
 
 
-def _explain(log: str, files: RedisFiles) -> str:
-    """The first warning after the start, or else the last line, and what to do."""
+def _explain(log: str, files: RedisFiles) -> tuple[str, str]:
+    """The problem and its remedy. The problem is the first warning after the start, or else the last line."""
     if files.is_of_valkey and "Valkey version" not in log:  # Some systems install Valkey as redis-server.
-        return "it has the format of Valkey 9, which only valkey-server reads: install that   (--redis-server PROGRAM)"
+        return "it has the format of Valkey 9, which only valkey-server reads: install that", "--redis-server PROGRAM"
     _, _, after_start = log.rpartition("Server initialized")
     lines = after_start.strip().splitlines()
     warnings = [line.partition(" # ")[2] for line in lines if " # " in line and "WARNING" not in line]
@@ -146,5 +147,5 @@ def _explain(log: str, files: RedisFiles) -> str:
     for pattern, advice in _ADVICE.items():
         if re.search(pattern, problem):
             options = "--dir DIRECTORY " + ("--appendonly yes" if files.settings else "--dbfilename FILE")
-            return f"{problem}. {advice.format(options=options)}"
-    return f"{problem}   ({_NEWER})"
+            return f"{problem}. {advice.format(options=options)}", ""
+    return problem, _NEWER

@@ -73,7 +73,7 @@ class CheckOptions:
         if self.moves is not None and (self.replay or any(value is not None for value in others)):
             raise SettingError("--moves has its own run, so omit --scene, --secret, --trace, --replay and --save-input")
         if self.server is not None and self.save_input is None:
-            raise SettingError("--server needs --save-input   (--save-input input.jsonl --server s2)")
+            raise SettingError("--server needs --save-input", remedy="--save-input input.jsonl --server s2")
 
 
 def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, options: CheckOptions) -> int:

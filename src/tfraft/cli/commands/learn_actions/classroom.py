@@ -165,8 +165,8 @@ def _accept_confinement(confinement: Confinement, *, no_sandbox: bool) -> str:
         return "Each submission has run in a sandbox (bubblewrap)."
     if not no_sandbox:
         raise SettingError(
-            f"nothing was graded, because there is no sandbox: {confinement.lack}. {confinement.remedy}   "
-            "(or add --no-sandbox, which lets submissions read and change your files, and use the network)"
+            f"nothing was graded, because there is no sandbox: {confinement.lack}. {confinement.remedy}",
+            remedy="or add --no-sandbox, which lets submissions read and change your files, and use the network",
         )
     note = f"NO SANDBOX: {confinement.lack}. Submissions can read and change your files, and use the network."
     print_to_stderr(escaped(note))

@@ -61,7 +61,7 @@ def _write_input(path: Path, text: str) -> None:
     try:
         # A mistyped `--save-input node.go` must not overwrite the student's code.
         if path.is_file() and path.stat().st_size and not path.read_bytes().startswith(_INPUT_BEGINS):
-            raise SettingError(f"{path} exists, and is not an earlier input   (--save-input input.jsonl)")
+            raise SettingError(f"{path} exists, and is not an earlier input", remedy="--save-input input.jsonl")
         path.write_bytes(text.encode())
     except OSError as error:
         raise SettingError(f"{path} cannot be written: {error.strerror or error}") from None
@@ -105,7 +105,7 @@ def with_moves(
     failure = result.report.failure
     debug_line = f"{code.line_for('debug', NODE)} --moves {quoted(file)}"
     if failure is None and not report.passed:
-        raise SettingError(f"{file} has no verdict. {' '.join(result.notes)}   ({debug_line})")
+        raise SettingError(f"{file} has no verdict. {' '.join(result.notes)}", remedy=debug_line)
     lines = [*result.events, ""] if result.events else []
     if failure is None:
         lines += [f"ok      {report.passed[0]}", ""]

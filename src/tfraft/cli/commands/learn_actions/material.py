@@ -77,7 +77,9 @@ def create(step: AnyStep, code: StudentCode, *, as_json: bool) -> int:
         start = code.start_of(step)
         _write_new(path, start)
     except FileExistsError:
-        raise SettingError(f"{path} exists already   (tf-raft learn new {step.name} OTHER{path.suffix})") from None
+        raise SettingError(
+            f"{path} exists already", remedy=f"tf-raft learn new {step.name} OTHER{path.suffix}"
+        ) from None
     except OSError as error:
         raise SettingError(f"{path} cannot be written: {error.strerror or error}") from None
     if step.name == NODE.name:

@@ -54,7 +54,7 @@ def run(step: AnyStep | None, node: StudentCode, hosts: Sequence[str], *, insecu
         student_files = {NODE.name: node.path}
     is_whole = step is NODE or list(student_files) == [NODE.name]
     if step is not None and step.name not in student_files:
-        raise SettingError(f"{step.name}.py does not exist   (tf-raft learn new {step.name})")
+        raise SettingError(f"{step.name}.py does not exist", remedy=f"tf-raft learn new {step.name}")
     solutions = {name: lesson.answer_file for name, lesson in SYLLABUS.items() if lesson.answer}
     files = {} if is_whole else files_to_run(student_files, solutions)
     name = command_line(node.command) if has_command else student_files.get(NODE.name)

@@ -101,7 +101,7 @@ class StudentCode:
     def require(self, step: AnyStep) -> None:
         """Raises SettingError if the file or the program does not exist."""
         if "--command" not in self.arguments and not self.path.is_file():
-            raise SettingError(f"{self.path} does not exist   ({self.line_for('new', step)})")
+            raise SettingError(f"{self.path} does not exist", remedy=self.line_for("new", step))
         if language := language_of_file(self.path.name):
             language.require_tools()
         elif self.command:
@@ -116,7 +116,7 @@ def code_of(what: str, step: AnyStep, file: str | None, command: str | None, bui
             raise SettingError("--command is only for the step node, and takes the place of its file")
         return _with_command(path, command, build)
     if build is not None:
-        raise SettingError('--build needs --command   (--build "go build -o node ." --command ./node)')
+        raise SettingError("--build needs --command", remedy='--build "go build -o node ." --command ./node')
     if step is NODE and file is None and what in _RUNS_CODE and not path.exists():
         default_files = [Path(language.file) for language in LANGUAGES]
         path = next((default for default in default_files if default.exists()), path)
@@ -125,13 +125,14 @@ def code_of(what: str, step: AnyStep, file: str | None, command: str | None, bui
     if language is None and step is NODE and what in ("new", *_RUNS_CODE) and not _may_be_python(path):
         raise SettingError(
             f"{path} is not a .py, .js, .go or .java file. A node in another language needs --command, and speaks "
-            'docs/node-protocol.md   (tf-raft learn check node --build "rustc -O node.rs" --command ./node)'
+            "docs/node-protocol.md",
+            remedy='tf-raft learn check node --build "rustc -O node.rs" --command ./node',
         )
     if language is None or what == "grade":
         return StudentCode(path, arguments=named)
     if step is not NODE:
         example = f"tf-raft learn new node {language.file}"
-        raise SettingError(f"only the step node can be written in {language.name}   ({example})")
+        raise SettingError(f"only the step node can be written in {language.name}", remedy=example)
     if language is JAVASCRIPT:
         return StudentCode(path, ("node", str(path.absolute())), arguments=named)
     return _compiled(language, path)

@@ -22,7 +22,7 @@ async def changes(context: Context, args: list[str]) -> None:
         raise CommandError("this cluster has no change feed")
     if not args:
         if context.follow is None:
-            raise CommandError('CHANGES needs the start of the keys: CHANGES flags:   (for all keys: CHANGES "")')
+            raise CommandError("CHANGES needs the start of the keys: CHANGES flags:", remedy='for all keys: CHANGES ""')
         context.follow(None)
         context.output.say("no longer showing changes. To start again: CHANGES prefix")
         return
