@@ -257,6 +257,13 @@ def test_balance_that_becomes_zero_is_reset_even_if_another_one_gets_its_amount(
     assert (check.verdict, outcomes) == (DeployVerdict.DROPS, [("changed", 1), (RESET, 1)])
 
 
+def test_migration_that_misses_a_key_gets_advice_on_added_attributes():
+    cls = converting("sizes", list[int], lambda old: {}["size"])
+    check = running({"sizes": list[int]}, {"sizes": [5]}).check_class(cls)
+    assert check.problem == "The migration to schema 2 fails: KeyError: 'size'"
+    assert check.notes[-1].endswith("use .get(name, default).")
+
+
 def test_advice_for_a_zero_does_not_blame_a_default():
     cls = converting("sizes", list[int], lambda old: [0])
     check = running({"sizes": list[int]}, {"sizes": [5]}).check_class(cls)

@@ -38,8 +38,6 @@ def advice_for(declared: ObjectType, check: ClassCheck, allowed: list[str]) -> I
     unintended = [path for path in dropped if path not in allowed]
     resets = [change for change in check.changes if change.outcome == RESET]
     reset = {change.path for change in resets}
-    if "KeyError" in check.problem:
-        yield "A plain dict lacks the attributes that were added after its record was stored: use .get(name, default)."
     if unintended and check.migration:
         yield "A migration must store every value that it takes, and convert every attribute that was renamed."
     if any(change.path in unintended and change.example[-1].may_be_default for change in resets):

@@ -39,10 +39,19 @@ from tfraft.store.state.database import Database
 from tfraft.store.types.values import HashValue
 from tfraft.support.record import record
 from tfraft.tools.check_class.object_copy import MAX_ORDERED_ENTRIES, ObjectCopy
-from tfraft.tools.check_class.object_values import Describe, notes_of, parts_of_field, with_typed_dicts
+from tfraft.tools.check_class.object_values import (
+    Describe,
+    lacks_running_class,
+    notes_of,
+    parts_of_field,
+    with_typed_dicts,
+)
 from tfraft.tools.check_class.value_changes import LOSSES, Parts, ValueChange, changes_between
 
 _MAX_REASON_CHARACTERS: Final = 1000
+_MISSING_ATTRIBUTE: Final = (
+    "A plain dict lacks the attributes that were added after its record was stored: use .get(name, default)."
+)
 _NEW_FACTORY: Final = (
     "; the first call that reads an old record stores its new default. If one call reads more than about 10,000, "
     "store them in a migration, or read them in batches first"
@@ -112,7 +121,7 @@ def check_class(
         check = _check(declared, copy.database, limits, running, allowed)
     except (TypeMismatch, msgspec.DecodeError) as error:  # A Redis client has overwritten the data.
         return ClassCheck(declared.name, declared.schema, 0, DeployVerdict.FAILS, str(error))
-    return replace(check, notes=list(_notes(declared, check, copy, limits)))
+    return replace(check, notes=[*_notes(declared, check, copy, limits), *check.notes])
 
 
 def worst_of(verdicts: list[DeployVerdict]) -> DeployVerdict:
@@ -138,7 +147,7 @@ def _check(
     try:
         before = _parts(declared, database, names, running)
     except CommandError as error:
-        if not str(error).startswith("NOMETHOD"):
+        if not lacks_running_class(error):
             raise
         check = replace(check, knows_running_class=False)
         # The new class stands in for the running one, in the fields in which it would drop nothing.
@@ -148,13 +157,11 @@ def _check(
     if schema < declared.schema:
         migration = Migration(UserCode(declared), database, limits.effect_bytes)
         took_s = _run_migration(migration, limits.time_s)
-        if migration.failure:
-            problem = migration.reason.partition(f": {migration.title} has failed")[0]
-            return replace(
-                check,
-                verdict=DeployVerdict.FAILS,
-                problem=f"The migration to schema {declared.schema} fails: {problem}",
-            )
+        if migration.cause is not None:
+            error_class, text = migration.cause
+            problem = f"The migration to schema {declared.schema} fails: {error_class.__name__}: {text}"
+            notes = [_MISSING_ATTRIBUTE] if error_class is KeyError else []
+            return replace(check, verdict=DeployVerdict.FAILS, problem=problem, notes=notes)
         written_bytes = sum(len(codec.encode(words)) for words in migration.writes)
         check = replace(check, migration=MigrationCheck(took_s, written_bytes))
         effects_of(database, migration.writes)

@@ -8,6 +8,7 @@ from zlib import crc32
 
 import msgspec
 
+from tfraft.errors import CommandError
 from tfraft.objects.calls import PROBE
 from tfraft.objects.deploys.value_parts import DESCRIBE, Part, Place
 from tfraft.objects.fields.entries import Note
@@ -26,6 +27,11 @@ def describe_on_server(execute: Callable[..., bytes], owner: str, name: str, val
     """A `Describe` for the running class `owner`. Raises CommandError."""
     reply = execute([b"EVALMETHOD_RO", owner.encode(), DESCRIBE, PROBE + msgspec.msgpack.encode((name, values))])
     return msgspec.msgpack.decode(reply, type=list[Part])
+
+
+def lacks_running_class(error: CommandError) -> bool:
+    """Whether `describe_on_server` has failed because that server does not have the class that serves the data."""
+    return str(error).startswith("NOMETHOD")
 
 
 def parts_of_field(database: DatabaseView, owner: str, name: str, describe: Describe) -> Iterator[Part]:
