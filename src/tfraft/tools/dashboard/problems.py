@@ -4,7 +4,6 @@ from typing import Final
 
 import msgspec
 
-from tfraft.clusters.answer_check import PROMPT_ADVICE
 from tfraft.errors import (
     CommandError,
     ExecutionFailed,
@@ -53,8 +52,7 @@ def problem_of(error: Exception) -> Problem:
         return error.problem
     for kind, status, title, hint in _KINDS:
         if isinstance(error, kind):
-            detail = str(error).replace(PROMPT_ADVICE, "")
-            return problem(status, title, detail or title, hint)
+            return problem(status, title, str(error) or title, hint)
     return problem(500, "it failed", "unexpected error; see the log of this process")
 
 

@@ -1,5 +1,7 @@
 """ADD, REMOVE and UPDATE change one server at a time (§4.1), CHANGE several (§4.3), and TRANSFER the leader (§3.10)."""
 
+from functools import partial
+
 from tfraft.cli.prompt.verb import Context
 from tfraft.cli.prompt.verbs import election_progress
 from tfraft.cli.prompt.verbs.nodes import node_named, resolve_leader
@@ -10,6 +12,8 @@ from tfraft.core.requests import TransferLeadership, UpdateServer
 from tfraft.errors import CommandError
 from tfraft.support.terminal.escapes import escaped
 
+_raise_unless_ok = partial(raise_unless_ok, advice=": see STATUS")
+
 
 async def add(context: Context, args: list[str]) -> None:
     """Start a new node. The leader brings it up to date, then it becomes a voter (§4.2.1), or remains a learner."""
@@ -18,7 +22,7 @@ async def add(context: Context, args: list[str]) -> None:
     if len(names) > 1:
         raise CommandError("ADD needs one node, and LEARNER if it should not vote: ADD n4 LEARNER")
     server_id, answer = await context.cluster.add(names[0] if names else None, context.timeout_s, learner=learner)
-    raise_unless_ok(answer, f"{escaped(server_id)} was not added")
+    _raise_unless_ok(answer, f"{escaped(server_id)} was not added")
     quorum = await quorum_of(context.cluster)
     if answer.reason:  # There was nothing to do.
         context.output.say(f"{escaped(answer.reason)}. {_voters(quorum)}")
@@ -41,7 +45,7 @@ async def change(context: Context, args: list[str]) -> None:
         differs_in_case = name not in existing and name.lower() in existing
         voters.append(name.lower() if differs_in_case else name)
     answer = await context.cluster.change(list(dict.fromkeys(voters)), context.timeout_s)
-    raise_unless_ok(answer, "the voters were not changed")
+    _raise_unless_ok(answer, "the voters were not changed")
     quorum = await quorum_of(context.cluster)
     now = "is now the only voter" if len(quorum.voters) == 1 else "are now the voters"
     outcome = escaped(answer.reason) or f"{' '.join(quorum.voters)} {now}, by joint consensus (§4.3)"
@@ -52,7 +56,7 @@ async def update(context: Context, args: list[str]) -> None:
     """Change the address of a node in the configuration."""
     node = node_named(context, args[0])
     answer = await context.cluster.ask(UpdateServer(node.server_id, args[1]), context.timeout_s)
-    raise_unless_ok(answer, f"the address of {node.server_id} was not changed")
+    _raise_unless_ok(answer, f"the address of {node.server_id} was not changed")
     outcome = answer.reason or f"{node.server_id} now has the address {args[1]}"
     context.output.say(f"{escaped(outcome)}.")
 
@@ -65,7 +69,7 @@ async def remove(context: Context, args: list[str]) -> None:
     with context.watcher.events() as events:
         since_s = election_progress.now_s()
         answer = await context.cluster.remove(node.server_id, context.timeout_s)
-        raise_unless_ok(answer, f"{node.server_id} was not removed")
+        _raise_unless_ok(answer, f"{node.server_id} was not removed")
         quorum = await quorum_of(context.cluster)
         context.output.say(f"{node.server_id} removed (§4.2.2). {_voters(quorum)}")
         if leader is not None and leader[0] == node.server_id and quorum.holds:
@@ -99,7 +103,7 @@ async def transfer(context: Context, args: list[str]) -> None:
     """Transfer leadership. The target is first brought up to date and then elected at once, so no request fails."""
     target = node_named(context, args[0]).server_id if args else ""
     answer = await context.cluster.ask(TransferLeadership(target), context.timeout_s)
-    raise_unless_ok(answer, "leadership was not transferred")
+    _raise_unless_ok(answer, "leadership was not transferred")
     now = context.cluster.leader
     leader = target or answer.leader_hint or (now[0] if now else "another node")
     context.output.say(answer.reason if answer.reason else f"{leader} leads now (§3.10).")
