@@ -145,7 +145,6 @@ def _rows(cluster_health: ClusterHealth, goal_index: int) -> Iterator[TableRow]:
             match_index = None
         numbers = (status.current_term, status.last_index, status.commit_index, status.last_applied, match_index)
         health = _health(status, cluster_health, peers.get(server_id), goal_index)
-        health = _with_problems(health, status, cluster_health)
         if leader is not None and server_id not in {
             leader.server_id,
             *peers,
@@ -158,18 +157,21 @@ def _rows(cluster_health: ClusterHealth, goal_index: int) -> Iterator[TableRow]:
         yield TableRow((server_id, status.role, *numbers, health), "leader" if is_leader else "")
 
 
-def _with_problems(health: str, status: NodeStatus, cluster_health: ClusterHealth) -> str:
-    """The text `health`, followed by the node's setup problems, and by its replicated objects that are not ready.
+def _health(status: NodeStatus, cluster_health: ClusterHealth, peer: PeerStatus | None, goal_index: int) -> str:
+    """The node's main problem, then its setup problems, and its replicated objects that are not ready.
 
-    An "ok" is left out if there is a problem."""
+    Without any problem, the text starts with "ok"."""
     summaries = [
         found.problem.summary for found in cluster_health.setup_problems if found.server_id == status.server_id
     ]
     parts = list(dict.fromkeys(summaries))
     has_problem = bool(parts) or any(status.server_id in problem.servers for problem in cluster_health.object_problems)
     parts += filter(None, map(describe_object, status.objects))
-    if not (has_problem and health.startswith("ok")):
-        parts.insert(0, health)
+    if main_problem := _main_problem(status, cluster_health, peer, goal_index):
+        parts.insert(0, main_problem)
+    elif not has_problem:
+        heard_s = peer.heard_s if peer else None
+        parts.insert(0, "ok" if heard_s is None else f"ok, last contact {heard_s * 1000:.0f} ms ago")
     return ", ".join(parts)
 
 
@@ -181,8 +183,8 @@ def _absence(member: Member, cluster_health: ClusterHealth) -> str:
     return f"{member.state.value}: {member.detail}" if member.detail else member.state.value
 
 
-def _health(status: NodeStatus, cluster_health: ClusterHealth, peer: PeerStatus | None, goal_index: int) -> str:
-    """The most important problem of a node, or `ok`."""
+def _main_problem(status: NodeStatus, cluster_health: ClusterHealth, peer: PeerStatus | None, goal_index: int) -> str:
+    """The most important problem of a node; empty if it has none."""
     leader = cluster_health.leader
     if status.saving_s > status.election_timeout_s:
         return f"waiting for its disk for {status.saving_s:.1f} s"
@@ -193,7 +195,7 @@ def _health(status: NodeStatus, cluster_health: ClusterHealth, peer: PeerStatus 
     if leader is None:
         return f"follows {status.leader_id}" if status.leader_id in cluster_health.out_of_reach else "no leader"
     if status.server_id == leader.server_id:
-        return "ok"
+        return ""
     if peer is None or peer.heard_s is None:
         return "no contact yet"
     if peer.snapshot_bytes:
@@ -209,4 +211,4 @@ def _health(status: NodeStatus, cluster_health: ClusterHealth, peer: PeerStatus 
     behind = leader.last_index - reached_index
     if behind > 0 and (reached_index < goal_index or status.is_behind):
         return "1 entry behind" if behind == 1 else f"{behind} entries behind"
-    return f"ok, last contact {peer.heard_s * 1000:.0f} ms ago"
+    return ""
