@@ -3,6 +3,8 @@
 import asyncio
 from typing import Final
 
+import click
+
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.options import checked_timeout, connect_option, json_option, timeout_option, with_credential_options
@@ -20,8 +22,9 @@ from tfraft.support.terminal.streams import print_to_stderr
 
 EPILOG = """
 \b
-Example:
+Examples:
   tf-raft status --connect 10.0.0.1:7001
+  tf-raft status --can-lose 1 && systemctl restart tf-raft@n1
 
 \b
 Exit codes:
@@ -36,17 +39,23 @@ _GRACE_S: Final = 20.0
 
 
 @connect_option()
+@click.option(
+    "--can-lose",
+    metavar="N",
+    type=click.IntRange(min=1),
+    help="End with 0 if the cluster is healthy or degraded, and can lose N nodes; otherwise with 5.",
+)
 @json_option
 @timeout_option()
 @with_credential_options
-def command(credentials: Credentials, connect: str, as_json: bool, timeout_s: float) -> int:
+def command(credentials: Credentials, connect: str, can_lose: int | None, as_json: bool, timeout_s: float) -> int:
     """If the addresses lead to several clusters, it shows one of them, and ends with 5."""
     cluster = RemoteMembers(addresses_in(connect), credentials)
     limit_s = checked_timeout(timeout_s) + _GRACE_S
-    return loops.run(run_until_signal(lambda _: _show(cluster, limit_s, as_json=as_json)))
+    return loops.run(run_until_signal(lambda _: _show(cluster, limit_s, can_lose, as_json=as_json)))
 
 
-async def _show(cluster: RemoteMembers, limit_s: float, *, as_json: bool) -> ExitCode:
+async def _show(cluster: RemoteMembers, limit_s: float, can_lose: int | None, *, as_json: bool) -> ExitCode:
     try:
         await cluster.find()
         if ambiguity := cluster.survey.ambiguity:
@@ -54,7 +63,11 @@ async def _show(cluster: RemoteMembers, limit_s: float, *, as_json: bool) -> Exi
         with command_output(as_json=as_json) as output:
             try:
                 found = await asyncio.wait_for(show_status(cluster, output), limit_s)
-                code = ExitCode.UNHEALTHY if ambiguity else _exit_code_of_status(found)
+                if can_lose is None:
+                    code = ExitCode.UNHEALTHY if ambiguity else _exit_code_of_status(found)
+                else:
+                    passes = health.serves_and_can_lose(health.quorum_in(found), can_lose)
+                    code = ExitCode.OK if passes else ExitCode.UNHEALTHY
             except TimeoutError:
                 output.fail(Failure(FailureOutcome.REFUSED, f"no answer in {limit_s:g} s; nothing was changed"))
                 code = ExitCode.COMMAND_FAILED
