@@ -235,7 +235,7 @@ def test_update_deletes_no_pod_while_another_is_down(pods: Pods) -> None:
 
 
 def test_update_of_the_pods_uses_the_test_for_a_restart() -> None:
-    assert the_block("docs/operations.md", "tf-raft status | grep").text.strip() in UPDATE
+    assert the_block("docs/operations.md", "tf-raft status --can-lose").text.strip() in UPDATE
 
 
 def follow(commands: str, pods: Pods) -> None:

@@ -21,7 +21,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.process, needs_namespaces]
 PAGE = "docs/deploy.md"
 FIRST = the_block(PAGE, "$ tf-raft cert n1 --host").text
 LOGIN = the_block(PAGE, "export TFRAFT_CONNECT=10").text
-RESTART_TEST = the_block("docs/operations.md", "tf-raft status | grep").text
+RESTART_TEST = the_block("docs/operations.md", "tf-raft status --can-lose").text
 CHECK = the_block(PAGE, "/opt/tf-raft/bin/tf-raft restore --check").text
 EMPTY = the_block(PAGE, "systemctl stop").text
 RESTORE = the_block(PAGE, "/opt/tf-raft/bin/tf-raft restore monday").text

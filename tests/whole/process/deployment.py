@@ -32,7 +32,7 @@ ADMIN_PASSWORD = "secret of ada"
 _LOGIN = f'AUTH ada "{ADMIN_PASSWORD}"'
 PROXY_HOST = "queue.example"
 """The name under which clients know the proxy."""
-MAY_STOP = the_block("docs/operations.md", "tf-raft status | grep").text
+MAY_STOP = the_block("docs/operations.md", "tf-raft status --can-lose").text
 PAUSE_S = 6.0
 """A person's pause between two steps. It is longer than the interval of any background work of a server."""
 LASTING_S = 900
