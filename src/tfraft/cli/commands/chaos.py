@@ -10,12 +10,11 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
-import click
 import uvloop
 
 from tfraft.cli.clones import require_code_of_clone
 from tfraft.cli.exit_codes import ExitCode
-from tfraft.cli.options import checked_page, json_option
+from tfraft.cli.options import checked_page, json_option, options_with_variables
 from tfraft.cli.output.results import print_result
 from tfraft.cli.parameter_types import KEYWORD, PATH
 from tfraft.cli.signals import Signals, run_until_signal
@@ -54,42 +53,23 @@ LEAST_PER_MINUTE: Final = 600
 
 PREFIX: Final = "tf-raft-chaos-"
 
+_option = options_with_variables("TFRAFT_CHAOS_")
 
-@click.option(
-    "--minutes",
-    metavar="M",
-    type=float,
-    default=1.0,
-    envvar="TFRAFT_CHAOS_MINUTES",
-    help="The duration of fault injection.",
-)
-@click.option(
+
+@_option("--minutes", metavar="M", type=float, default=1.0, help="The duration of fault injection.")
+@_option(
     "--faults",
     metavar="all|none|list|NAME,…",
     type=KEYWORD,
     default="all",
-    envvar="TFRAFT_CHAOS_FAULTS",
     help="The faults to inject; list shows all of them.",
 )
-@click.option(
-    "--nodes", metavar="N", type=int, default=3, envvar="TFRAFT_CHAOS_NODES", help="Number of servers, from 3 to 9."
+@_option("--nodes", metavar="N", type=int, default=3, help="Number of servers, from 3 to 9.")
+@_option("--clients", metavar="N", type=int, default=8, help="Number of clients; 8 or more include all kinds.")
+@_option(
+    "--seed", metavar="N", type=int, help="Determines the order of faults and the affected servers.  [default: random]"
 )
-@click.option(
-    "--clients",
-    metavar="N",
-    type=int,
-    default=8,
-    envvar="TFRAFT_CHAOS_CLIENTS",
-    help="Number of clients; 8 or more include all kinds.",
-)
-@click.option(
-    "--seed",
-    metavar="N",
-    type=int,
-    envvar="TFRAFT_CHAOS_SEED",
-    help="Determines the order of faults and the affected servers.  [default: random]",
-)
-@click.option("--html", metavar="FILE", type=PATH, envvar="TFRAFT_CHAOS_HTML", help="Also write a page with charts.")
+@_option("--html", metavar="FILE", type=PATH, help="Also write a page with charts.")
 @json_option
 def command(
     minutes: float, faults: str, nodes: int, clients: int, seed: int | None, html: str | None, as_json: bool
