@@ -13,6 +13,7 @@ from tfraft.cli.commands.learn_actions.progress import fingerprint_of, is_finish
 from tfraft.cli.commands.learn_actions.results import failure_lines, result_value, scene_lines
 from tfraft.cli.commands.learn_actions.student_code import StudentCode, code_of
 from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import reporting_unwritable
 from tfraft.cli.output.results import print_result
 from tfraft.cli.signals import exit_once, handling_signals
 from tfraft.errors import SettingError
@@ -275,7 +276,5 @@ def _praise(step: AnyStep, code: StudentCode, *, is_current: bool) -> str:
 
 
 def _write(path: Path, text: str) -> None:
-    try:
+    with reporting_unwritable(path):
         path.write_text(text, encoding="utf-8")
-    except OSError as error:
-        raise SettingError(f"{path} cannot be written: {error.strerror or error}") from None

@@ -9,6 +9,7 @@ from tempfile import TemporaryDirectory
 from zipfile import BadZipFile
 
 from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import reporting_unwritable
 from tfraft.cli.output.results import print_result
 from tfraft.errors import SettingError
 from tfraft.learn.course.classroom.exports import StudentUpload, entries_of
@@ -32,10 +33,8 @@ from tfraft.support.terminal.streams import print_to_stderr
 
 def package(folder: Path, *, as_json: bool) -> int:
     """Write the package for a class."""
-    try:
+    with reporting_unwritable(folder):
         wheel = write_wheel(folder)
-    except OSError as error:
-        raise SettingError(f"{folder} cannot be written: {error.strerror or error}") from None
     lines = [f"{wheel} has the course without solutions and hints. Students install it: pip install {wheel.name}"]
     print_result({"file": str(wheel)}, lines, as_json=as_json)
     return ExitCode.OK
@@ -207,8 +206,5 @@ def _require_writable(path: Path) -> None:
 
 
 def _write(path: Path, data: bytes, mode: str = "wb") -> None:
-    try:
-        with path.open(mode) as file:
-            file.write(data)
-    except OSError as error:
-        raise SettingError(f"{path} cannot be written: {error.strerror or error}") from None
+    with reporting_unwritable(path), path.open(mode) as file:
+        file.write(data)

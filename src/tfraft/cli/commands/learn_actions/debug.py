@@ -13,6 +13,7 @@ from pathlib import Path
 from tfraft.cli.commands.learn_actions.results import failure_lines, result_value
 from tfraft.cli.commands.learn_actions.student_code import StudentCode
 from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.options import reporting_unwritable
 from tfraft.cli.output.results import print_line, print_result
 from tfraft.cli.signals import Signals, exit_once, handling_signals, run_until_signal
 from tfraft.errors import SettingError
@@ -58,13 +59,11 @@ def check_scene(target: DebugTarget, request: CheckScene, input_file: str | None
 
 
 def _write_input(path: Path, text: str) -> None:
-    try:
+    with reporting_unwritable(path):
         # A mistyped `--save-input node.go` must not overwrite the student's code.
         if path.is_file() and path.stat().st_size and not path.read_bytes().startswith(_INPUT_BEGINS):
             raise SettingError(f"{path} exists, and is not an earlier input", remedy="--save-input input.jsonl")
         path.write_bytes(text.encode())
-    except OSError as error:
-        raise SettingError(f"{path} cannot be written: {error.strerror or error}") from None
 
 
 def next_commands(code: StudentCode, failure: FailedRun, options: Sequence[str]) -> list[str]:
