@@ -3,7 +3,7 @@
 from functools import partial
 
 from tfraft.cli.prompt.verb import Context
-from tfraft.cli.prompt.verbs import election_progress
+from tfraft.cli.prompt.verbs.election_progress import watching_election
 from tfraft.cli.prompt.verbs.nodes import node_named, resolve_leader
 from tfraft.clusters.answer_check import raise_unless_ok
 from tfraft.clusters.directing import quorum_of
@@ -65,15 +65,13 @@ async def remove(context: Context, args: list[str]) -> None:
     """Remove a node, then stop it. A leader that removes itself leads until that is committed (§4.2.2)."""
     node = node_named(context, args[0])
     leader = context.cluster.leader
-    term = election_progress.current_term(context)
-    with context.watcher.events() as events:
-        since_s = election_progress.now_s()
+    with watching_election(context) as show_until_leader:
         answer = await context.cluster.remove(node.server_id, context.timeout_s)
         _raise_unless_ok(answer, f"{node.server_id} was not removed")
         quorum = await quorum_of(context.cluster)
         context.output.say(f"{node.server_id} removed (§4.2.2). {_voters(quorum)}")
         if leader is not None and leader[0] == node.server_id and quorum.holds:
-            await election_progress.show_until_leader(context, events, since_s, term)
+            await show_until_leader()
 
 
 def _voters(quorum: Quorum) -> str:
