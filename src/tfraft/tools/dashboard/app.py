@@ -42,6 +42,7 @@ from tfraft.tools.dashboard.openapi import description
 from tfraft.tools.dashboard.operations import OPERATIONS, PREFIX, RESOURCES, ApiOperation, OperationCall
 from tfraft.tools.dashboard.page_files import index_page, page_files, without_caching
 from tfraft.tools.dashboard.problems import RequestRefused, is_unexpected
+from tfraft.tools.dashboard.reports import find_member
 from tfraft.tools.dashboard.responses import Download, download_response, json_response, problem_response
 from tfraft.version import __version__
 
@@ -132,6 +133,8 @@ def endpoint_of(operation: ApiOperation, view: ClusterView) -> Callable[[Request
 
 async def _run(operation: ApiOperation, call: OperationCall) -> Response:
     try:
+        if call.server_id:
+            find_member(call.cluster, call.server_id)
         done = await operation.run(call)
         return download_response(done) if isinstance(done, Download) else json_response(done)
     except Exception as error:

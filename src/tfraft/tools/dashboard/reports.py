@@ -53,8 +53,7 @@ async def node(cluster: Cluster, server_id: ServerId) -> NodeDocument:
 
 
 async def log(cluster: Cluster, server_id: ServerId, first: int, limit: int) -> LogDocument:
-    """Up to `limit` log entries of a node from `first` on. Raises `RequestRefused` if there is no such node."""
-    find_member(cluster, server_id)
+    """Up to `limit` log entries of a node from `first` on."""
     entries = await cluster.log(server_id, first, first + min(limit, MAX_ENTRIES) - 1)
     return LogDocument([_entry(entry) for entry in entries])
 
