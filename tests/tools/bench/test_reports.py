@@ -31,7 +31,7 @@ def result() -> LoadResult:
         counts.at(100.2).writes.record(1000)
     for _ in range(10):
         counts.at(100.7).reads.record(20_000)
-    counts.answered(110)
+    counts.successes = 110
     counts.missing = 4
     counts.fail("CLUSTERDOWN", 101.6, 3)
     counts.fail("\x1b[31m<b>", 101.6, 1)

@@ -150,7 +150,7 @@ class LoadConnection(asyncio.Protocol):
                     counts.missing += 1
             else:
                 interval.writes.record(int((now_s - due_s) * 1e6))
-        counts.answered(answered)
+        counts.successes += answered
         return errors
 
     def _fill(self) -> None:

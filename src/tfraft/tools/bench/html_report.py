@@ -1,14 +1,12 @@
 """Formats the results of `tf-raft bench` as an HTML page with charts."""
 
-from collections.abc import Callable
+from collections.abc import Sequence
 from datetime import UTC, datetime
 from html import escape
-from typing import Final
 
 from tfraft.support.html.charts import ChartBar, ChartLine, bar_chart, line_chart
 from tfraft.support.html.html_document import html, table
 from tfraft.support.terminal.escapes import escaped
-from tfraft.tools.bench.histogram import LatencyHistogram
 from tfraft.tools.bench.run import LoadResult
 from tfraft.tools.bench.statistics import PERCENTILES, Interval, intervals_of, steps_of
 from tfraft.tools.bench.text_report import HEADS, format_round_time, headline, remarks, rows_of
@@ -41,33 +39,15 @@ def _errors(result: LoadResult) -> str:
 def _rates(result: LoadResult, intervals: list[Interval]) -> str:
     """The rates of answered and failed requests over time."""
     lines = []
-    for name, css_class, count_of in _COUNTS:
-        if any(count_of(interval) for interval in intervals):
-            points: list[tuple[float, float | None]] = [
-                (_middle_s(interval), count_of(interval) / interval.seconds) for interval in intervals
-            ]
-            lines.append(ChartLine(name, css_class, points))
+    for name, css_class, counts in (
+        ("writes", "a", [interval.counts.writes.count for interval in intervals]),
+        ("reads", "b", [interval.counts.reads.count for interval in intervals]),
+        ("failed", "bad", [interval.counts.errors for interval in intervals]),
+    ):
+        if any(counts):
+            rates = [count / interval.seconds for count, interval in zip(counts, intervals, strict=True)]
+            lines.append(_line(name, css_class, intervals, rates))
     return line_chart("requests per second", lines, result.elapsed_s, lambda rate: f"{rate:,.0f}")
-
-
-def _reads(interval: Interval) -> int:
-    return interval.counts.reads.count
-
-
-def _writes(interval: Interval) -> int:
-    return interval.counts.writes.count
-
-
-def _failed(interval: Interval) -> int:
-    return interval.counts.errors
-
-
-_COUNTS: Final[tuple[tuple[str, str, Callable[[Interval], int]], ...]] = (
-    ("writes", "a", _writes),
-    ("reads", "b", _reads),
-    ("failed", "bad", _failed),
-)
-"""The lines of the chart of rates: name, CSS class, and the function that counts the requests."""
 
 
 def _times(result: LoadResult, intervals: list[Interval]) -> list[str]:
@@ -77,28 +57,20 @@ def _times(result: LoadResult, intervals: list[Interval]) -> list[str]:
     reads = [interval.counts.reads for interval in intervals]
     for name, times in (("writes", writes), ("reads", reads)):
         if any(histogram.count for histogram in times):
-            lines = [
-                ChartLine(percentile, css_class, _percentile_points(intervals, times, PERCENTILES[percentile]))
-                for percentile, css_class in (("p50", "a"), ("p90", "b"), ("p99", "c"))
-            ]
+            lines = []
+            for percentile, css_class in (("p50", "a"), ("p90", "b"), ("p99", "c")):
+                values = [histogram.percentile(PERCENTILES[percentile]) for histogram in times]
+                lines.append(_line(percentile, css_class, intervals, values))
             longest = [float(histogram.longest_us) if histogram.count else None for histogram in times]
-            middles = [_middle_s(interval) for interval in intervals]
-            lines.append(ChartLine("max", "bad", list(zip(middles, longest, strict=True))))
+            lines.append(_line("max", "bad", intervals, longest))
             charts.append(line_chart(f"time of {name}", lines, result.elapsed_s, format_round_time, is_log=True))
     return charts
 
 
-def _percentile_points(
-    intervals: list[Interval], times: list[LatencyHistogram], thousandths: int
-) -> list[tuple[float, float | None]]:
-    return [
-        (_middle_s(interval), histogram.percentile(thousandths))
-        for interval, histogram in zip(intervals, times, strict=True)
-    ]
-
-
-def _middle_s(interval: Interval) -> float:
-    return interval.at_s + interval.seconds / 2
+def _line(name: str, css_class: str, intervals: list[Interval], values: Sequence[float | None]) -> ChartLine:
+    """A line with one value in the middle of each interval."""
+    middles_s = [interval.at_s + interval.seconds / 2 for interval in intervals]
+    return ChartLine(name, css_class, list(zip(middles_s, values, strict=True)))
 
 
 def _histogram(result: LoadResult) -> str:

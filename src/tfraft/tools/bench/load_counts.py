@@ -32,7 +32,7 @@ class IntervalCounts:
 class LoadCounts:
     """Counts results in intervals of `width_s`. The first begins at `start`, and also gets any earlier results."""
 
-    __slots__ = ("_answered", "_intervals", "began_s", "errors", "last_s", "lost_connections", "missing", "width_s")
+    __slots__ = ("_intervals", "began_s", "errors", "last_s", "lost_connections", "missing", "successes", "width_s")
 
     def __init__(self, width_s: float) -> None:
         self.began_s = math.inf
@@ -45,7 +45,8 @@ class LoadCounts:
         self.missing = 0
         """The number of reads that found no value."""
         self._intervals: list[IntervalCounts] = []
-        self._answered = 0
+        self.successes = 0
+        """The number of requests without errors. Their response times are in the histograms of `at`."""
 
     def start(self, now_s: float) -> None:
         """Start the first interval."""
@@ -59,10 +60,6 @@ class LoadCounts:
             self._intervals.append(IntervalCounts())
         return self._intervals[number]
 
-    def answered(self, count: int) -> None:
-        """Count successful requests. Their response times are recorded separately, in the histograms of `at`."""
-        self._answered += count
-
     def fail(self, error: str, now_s: float, count: int = 1) -> None:
         """Count failed requests by error. After fifty different errors, new ones are counted together."""
         if count:
@@ -73,12 +70,7 @@ class LoadCounts:
     @property
     def requests(self) -> int:
         """The number of completed requests."""
-        return self._answered + self.errors.total()
-
-    @property
-    def successes(self) -> int:
-        """The number of requests without errors."""
-        return self._answered
+        return self.successes + self.errors.total()
 
     def until(self, end_s: float) -> list[IntervalCounts]:
         """The intervals up to this time, including empty ones."""
