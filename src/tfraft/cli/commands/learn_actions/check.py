@@ -1,13 +1,14 @@
-"""The action `check` of `learn`, and its options.
+"""The action `check` of `learn`.
 
 A step of the course is checked with its scenes (see `learn/course/__init__.py`), and with random clusters. `what` is
 the action on the command line, such as "check" or "debug".
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from tfraft.cli.commands.learn_actions.check_options import CheckOptions
 from tfraft.cli.commands.learn_actions.debug import check_scene, debug, list_scenes, next_commands, with_moves
 from tfraft.cli.commands.learn_actions.progress import fingerprint_of, is_finished, is_unchanged, progress, remember
 from tfraft.cli.commands.learn_actions.results import failure_lines, result_value, scene_lines
@@ -16,7 +17,6 @@ from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.options import reporting_unwritable
 from tfraft.cli.output.results import print_result
 from tfraft.cli.signals import exit_once, handling_signals
-from tfraft.errors import SettingError
 from tfraft.learn.course.check_process import check_apart
 from tfraft.learn.course.debugger.requests import CheckScene, SceneResult
 from tfraft.learn.course.debugger.targets import DebugTarget
@@ -34,47 +34,8 @@ from tfraft.learn.course.syllabus import (
     first_seed_of,
 )
 from tfraft.learn.course.tried import meaning_of_a_pass
-from tfraft.support.record import record
 from tfraft.support.system.shell import quoted
 from tfraft.support.terminal.progress import ProgressDisplay
-
-
-@record
-class CheckOptions:
-    """The options of the command line that choose what is checked, and how the result is shown."""
-
-    secret: str | None
-    trace: str | None = None
-    replay: bool = False
-    scene: str | None = None
-    verbose: bool = False
-    save_input: str | None = None
-    server: str | None = None
-    snapshots: bool = False
-    as_json: bool = False
-    time_limit_s: int | None = None
-    moves: str | None = None
-    http_hosts: tuple[str, ...] = ()
-    insecure: bool = False
-
-    @property
-    def asks_for_the_run(self) -> bool:
-        """Whether an option shows or saves the run that has failed."""
-        return self.verbose or self.replay or self.trace is not None or self.save_input is not None
-
-    def require_valid(self, step: AnyStep) -> None:
-        """Raises SettingError for an option that would be ignored."""
-        if self.replay and self.as_json:
-            raise SettingError("--replay opens a browser, so omit --json")
-        if self.time_limit_s is not None and self.time_limit_s < 1:
-            raise SettingError("--time-limit takes at least 1 s")
-        if step.name != NODE.name and any((self.scene, self.moves, self.verbose, self.save_input, self.snapshots)):
-            raise SettingError("--scene, --moves, --verbose, --save-input and --snapshots are only for the step node")
-        others = (self.scene, self.secret, self.trace, self.save_input)
-        if self.moves is not None and (self.replay or any(value is not None for value in others)):
-            raise SettingError("--moves has its own run, so omit --scene, --secret, --trace, --replay and --save-input")
-        if self.server is not None and self.save_input is None:
-            raise SettingError("--server needs --save-input", remedy="--save-input input.jsonl --server s2")
 
 
 def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, options: CheckOptions) -> int:
@@ -92,18 +53,10 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
         return DebugTarget(path, current.command, current.build, options.snapshots, seeds, first_seed)
 
     if options.moves is not None:
-        return with_moves(
-            what,
-            code,
-            find_target,
-            options.moves,
-            options.http_hosts,
-            insecure=options.insecure,
-            verbose=options.verbose,
-            as_json=options.as_json,
-        )
+        return with_moves(what, code, find_target, options.moves, options)
     if what == "debug":
-        return debug(find_target, scene, options.http_hosts, insecure=options.insecure)
+        return debug(find_target, CheckScene(scene, stops_early=True), options)
+
     checked = fingerprint_of(code.sources(step))
 
     def after_build() -> None:
@@ -131,7 +84,7 @@ def check_or_debug(what: str, step: AnyStep, code: StudentCode, seeds: int, opti
     else:
         show_task(step, code, result.report, guidance, options)
     if options.replay and failure is not None and failure.trace and not result.report.cannot_run:
-        show_replay(failure.trace, options.http_hosts, insecure=options.insecure)
+        show_replay(failure.trace, options)
     return ExitCode.OK if failure is None else ExitCode.VIOLATION
 
 
@@ -255,14 +208,14 @@ def show_result(
     print_result(result_value(step, report, is_whole=is_whole), lines, as_json=options.as_json, ok=failure is None)
 
 
-def show_replay(text: str, hosts: Sequence[str], *, insecure: bool) -> None:
+def show_replay(text: str, options: CheckOptions) -> None:
     """Serve the replay of a failed run, until Ctrl-C."""
     from tfraft.cli.commands import replay  # It takes long to load.
 
     with TemporaryDirectory(prefix="tf-raft-learn-") as folder:
         path = Path(folder, "failure.trace")
         _write(path, text)
-        replay.show(path, None, hosts, insecure=insecure)
+        replay.show(path, None, options.http_hosts, insecure=options.insecure)
 
 
 def _praise(step: AnyStep, code: StudentCode, *, is_current: bool) -> str:

@@ -10,6 +10,7 @@ from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
+from tfraft.cli.commands.learn_actions.check_options import CheckOptions
 from tfraft.cli.commands.learn_actions.results import failure_lines, result_value
 from tfraft.cli.commands.learn_actions.student_code import StudentCode
 from tfraft.cli.exit_codes import ExitCode
@@ -79,25 +80,17 @@ def next_commands(code: StudentCode, failure: FailedRun, options: Sequence[str])
 
 
 def with_moves(
-    what: str,
-    code: StudentCode,
-    find_target: Callable[[], DebugTarget],
-    file: str,
-    hosts: Sequence[str],
-    *,
-    insecure: bool,
-    verbose: bool,
-    as_json: bool,
+    what: str, code: StudentCode, find_target: Callable[[], DebugTarget], file: str, options: CheckOptions
 ) -> int:
     """Repeat the moves that are saved in `file`, and show the result in the terminal or in the debugger."""
     saved = read_moves(Path(file))
-    request = CheckScene(saved.scene, verbose, run=saved.run, moves=saved.moves)
+    request = CheckScene(saved.scene, options.verbose, run=saved.run, moves=saved.moves)
 
     def find_saved_target() -> DebugTarget:
         return replace(find_target(), snapshots=saved.snapshots, first_seed=saved.first_seed)
 
     if what == "debug":
-        return _serve(find_saved_target, request, hosts, insecure=insecure)
+        return debug(find_saved_target, request, options)
     with handling_signals(exit_once):
         result = check_scene(find_saved_target(), request, None)
     report = result.report
@@ -113,16 +106,12 @@ def with_moves(
     else:
         lines += [f"FAILED  {failure.title}", "", *failure_lines(failure, report, code.path), *result.notes, ""]
         lines.append(f"Debug it: {debug_line}")
-    print_result(result_value(NODE, report, is_whole=False), lines, as_json=as_json, ok=failure is None)
+    print_result(result_value(NODE, report, is_whole=False), lines, as_json=options.as_json, ok=failure is None)
     return ExitCode.OK if failure is None else ExitCode.VIOLATION
 
 
-def debug(find_target: Callable[[], DebugTarget], scene: str, hosts: Sequence[str], *, insecure: bool) -> int:
+def debug(find_target: Callable[[], DebugTarget], request: CheckScene, options: CheckOptions) -> int:
     """Serve the debugger's page, until Ctrl-C."""
-    return _serve(find_target, CheckScene(scene, stops_early=True), hosts, insecure=insecure)
-
-
-def _serve(find_target: Callable[[], DebugTarget], request: CheckScene, hosts: Sequence[str], *, insecure: bool) -> int:
     from tfraft.tools.dashboard.page_server import DebuggerPageServer  # It takes long to load.
 
     async def work(signals: Signals) -> ExitCode:
@@ -131,7 +120,7 @@ def _serve(find_target: Callable[[], DebugTarget], request: CheckScene, hosts: S
                 print_line("Looking for the first run that fails …")
             result = await asyncio.to_thread(debugger.check, request)
             failure = result.report.failure
-            async with DebuggerPageServer(debugger.answer, hosts, insecure=insecure) as server:
+            async with DebuggerPageServer(debugger.answer, options.http_hosts, insecure=options.insecure) as server:
                 notes = " ".join(result.notes) or "No failure."
                 verdict = f"FAILED  {failure.title}" if failure else notes
                 print_line(f"{verdict}\nDebugger: {server.url}   (Ctrl-C stops it)")
