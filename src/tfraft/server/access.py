@@ -12,6 +12,7 @@ from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentia
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.adapters.security.tls import Pem, Tls
 from tfraft.adapters.security.users import Users
+from tfraft.errors import with_remedy
 from tfraft.server.config.addresses import host_of
 from tfraft.server.config.settings import ServeSettings
 from tfraft.support.record import record
@@ -73,17 +74,16 @@ class Guards:
         if reason := tls.why_unusable():
             logger.warning("other servers refuse this one, because %s", reason)
         elif reason := tls.why_refused_at(host):
-            text = "%s, so clients and joining servers refuse this one there   (tf-raft cert %s --host %s)"
-            logger.warning(text, reason, server_id, host)
+            text = f"{reason}, so clients and joining servers refuse this one there"
+            logger.warning("%s", with_remedy(text, f"tf-raft cert {server_id} --host {host}"))
 
     async def warn(self) -> None:
         """Log warnings about expiring certificates and insecure settings, as long as the server runs."""
         has_only_users = self.servers.users is not None and self.servers.tls is None
         if has_only_users and (self.servers.insecure or not can_tell_accounts_apart()):
-            logger.warning(
-                "there are users, but no certificates: anyone who can connect to the port for servers can act as "
-                "a server   (--tls-cert, --tls-key, --tls-ca)"
-            )
+            risk = "anyone who can connect to the port for servers can act as a server"
+            text = f"there are users, but no certificates: {risk}"
+            logger.warning("%s", with_remedy(text, "--tls-cert, --tls-key, --tls-ca"))
         while self.servers.tls is not None:
             self.servers.tls.refresh()
             if warning := self.servers.tls.warning():

@@ -25,7 +25,8 @@ def telemetry(server_id: ServerId, cluster_id: str, *, enabled: bool) -> Traced:
     except ImportError as error:
         raise SettingError(
             "otel needs packages that are not installed: "
-            f"pip install opentelemetry-sdk opentelemetry-exporter-otlp-proto-http   ({error})"
+            "pip install opentelemetry-sdk opentelemetry-exporter-otlp-proto-http",
+            remedy=str(error),
         ) from None
     provider = create_provider(server_id)
 

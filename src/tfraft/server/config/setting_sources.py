@@ -151,7 +151,8 @@ def _convert(setting: Setting, value: object, source: str, *, is_text: bool) -> 
         normalized = _normalize(setting, value, is_text=is_text) if isinstance(value, str) else value
         return msgspec.convert(normalized, setting.type, strict=not is_text)
     except msgspec.ValidationError:
-        raise SettingError(f"{setting.key} must be {setting.about.expected}, not {quote(value)}   ({source})") from None
+        reason = f"{setting.key} must be {setting.about.expected}, not {quote(value)}"
+        raise SettingError(reason, remedy=source) from None
 
 
 def _normalize(setting: Setting, text: str, *, is_text: bool) -> object:
