@@ -39,6 +39,8 @@ def test_users_file_round_trips(tmp_path: Path) -> None:
         ('format = 1\n[users.ada]\nrole = "node"\npassword = "x"', "wrong at `$.users[...].role`"),
         ('format = 1\n[users.ada]\nrole = "read"\npassword = "my secret"', "wrong at `$.users[...].password`"),
         ('format = 1\n[users."a b"]\nrole = "read"\npassword = "x"', "is not a file of users"),
+        ("format = 1\n\n[users.ada]\npassword = my secret", "is not a file of users: wrong in line 4"),
+        ("format = 1\r\n[users.secret]\r\n[users.secret]", "wrong in line 3"),  # tomllib would quote the name.
         ("\0", "is not a file of users"),
         ("a = " + "[" * 50_000, "is not a file of users"),
     ],

@@ -79,11 +79,16 @@ def read_users(path: Path) -> dict[str, User]:
     try:
         file = msgspec.convert(tomllib.loads(text_of(text)), _File)
     except (ValueError, RecursionError) as error:  # Errors of UTF-8, TOML and msgspec.
-        # Only the location of the error is shown, which follows " - " in a message of msgspec.
-        where = str(error).partition(" - ")[2] if isinstance(error, msgspec.ValidationError) else ""
-        detail = f": wrong {where}" if where else ""
-        raise SettingError(f"{path} is not a file of users{detail}   (tf-raft user add)") from None
+        raise SettingError(f"{path} is not a file of users{_position_of(error)}", remedy="tf-raft user add") from None
     return {name: User(name, ROLES[user.role], user.password, user.new_password) for name, user in file.users.items()}
+
+
+def _position_of(error: Exception) -> str:
+    """Where the file is wrong, if that is known. The rest of an error may quote the file, and so a password."""
+    if isinstance(error, tomllib.TOMLDecodeError):
+        return f": wrong in line {error.lineno}"
+    where = str(error).partition(" - ")[2] if isinstance(error, msgspec.ValidationError) else ""
+    return f": wrong {where}" if where else ""
 
 
 def write_users(users: Iterable[User]) -> bytes:
