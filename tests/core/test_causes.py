@@ -5,7 +5,7 @@ import pytest
 from tfraft.client.retry import is_overtaken, is_session_full
 from tfraft.core.causes import cause_of, read_refusal
 from tfraft.core.requests import Answer, AnswerStatus
-from tfraft.errors import OTHER_CLUSTER, OVERTAKEN, SESSION_FULL, Cause
+from tfraft.errors import NOT_JOINED, OTHER_CLUSTER, OVERTAKEN, SESSION_FULL, Cause
 
 
 @pytest.mark.parametrize(("recognizes", "reason"), [(is_session_full, SESSION_FULL), (is_overtaken, OVERTAKEN)])
@@ -16,6 +16,10 @@ def test_client_recognizes_a_refusal_without_a_code(recognizes, reason):
 @pytest.mark.parametrize("reason", ["no", f"the state machine raised {SESSION_FULL}"])
 def test_other_reason_has_no_particular_cause(reason):
     assert cause_of(Answer(AnswerStatus.REFUSED, reason=reason)) is Cause.OTHER
+
+
+def test_waiting_server_of_an_older_release_is_recognized():
+    assert cause_of(Answer(AnswerStatus.NOT_LEADER, reason=f"n4 {NOT_JOINED}: no answer")) is Cause.NOT_JOINED
 
 
 def test_code_outranks_the_text():

@@ -90,6 +90,9 @@ def test_a_problem_with_tls_is_named_with_its_remedy(tmp_path, members, pair, tr
     assert (member.state, diagnosis.name) == (NodeState.REFUSED, "refused")
     assert reason in member.detail
     assert remedy in member.detail
+    assert reason in member.error.detail
+    assert remedy in member.error.remedy
+    assert diagnosis.why == f"{member.error.reason}."
     assert reason in diagnosis.why
     assert remedy in diagnosis.remedy
 
@@ -182,4 +185,4 @@ async def test_doctor_counts_a_voter_that_refuses_only_us():
         facts = await facts_of(cluster)
     follower = next(name for name in facts.cluster.statuses if name != facts.cluster.leader.server_id)
     del facts.cluster.statuses[follower]
-    assert list(no_spare(replace(facts, refused=(follower,)))) == []
+    assert list(no_spare(replace(facts, refused={follower: ""}))) == []

@@ -53,7 +53,7 @@ async def _query(cluster: MemberStatuses) -> ClusterHealth:
             by_id[leader.server_id] = await cluster.status(leader.server_id) or leader
     if not is_local:  # The state of a remote member is from the last refresh, when it may still have been down.
         members = tuple(
-            replace(member, state=NodeState.RUNNING, detail="") if by_id[member.server_id] else member
+            replace(member, state=NodeState.RUNNING, detail="", error=None) if by_id[member.server_id] else member
             for member in members
         )
     return ClusterHealth(members, by_id, cluster.network, is_local, cluster.info.is_manual)

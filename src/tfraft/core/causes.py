@@ -7,10 +7,11 @@ it copies answers field by field.
 from typing import Final
 
 from tfraft.core.requests import Answer, AnswerStatus
-from tfraft.errors import OTHER_CLUSTER, OVERTAKEN, REQUIRES_ROLE, SESSION_FULL, TOO_LATE_TO_BEGIN, Cause
+from tfraft.errors import NOT_JOINED, OTHER_CLUSTER, OVERTAKEN, REQUIRES_ROLE, SESSION_FULL, TOO_LATE_TO_BEGIN, Cause
 
 _CAUSE_OF_TEXT: Final = {
     AnswerStatus.NOT_LEADER: {
+        NOT_JOINED: Cause.NOT_JOINED,
         "earlier replies have not been read yet": Cause.POSTPONED,
     },
     AnswerStatus.OVERLOADED: {
@@ -43,6 +44,11 @@ def cause_of(answer: Answer) -> Cause:
     if answer.cause is Cause.OTHER and answer.reason:
         return cause_in(answer.status, answer.reason)
     return answer.cause
+
+
+def says_not_joined(text: str) -> bool:
+    """Whether this error of a call, or this reason for not being ready, is from a server that waits to join."""
+    return cause_in(AnswerStatus.NOT_LEADER, text) is Cause.NOT_JOINED
 
 
 def read_refusal(reason: str) -> Answer:

@@ -19,7 +19,7 @@ from tfraft.adapters.network.access import tls_listener
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.adapters.network.grpc import server as grpc
-from tfraft.adapters.network.grpc.refusals import refusal_reason
+from tfraft.adapters.network.grpc.refusals import refusal_in
 from tfraft.adapters.network.tcp import server as tcp
 from tfraft.adapters.security.tls import Tls
 from tfraft.core.requests import Answer, ClientQuery
@@ -232,7 +232,9 @@ async def test_silent_connections_lose_their_tls_handshakes_to_a_new_client(loop
 def test_the_advice_for_an_untrusted_certificate_fits_its_problem(problem, hint):
     details = f"Tls handshake failed: CERTIFICATE_VERIFY_FAILED: {problem}"
     error = aio.AioRpcError(StatusCode.UNAVAILABLE, aio.Metadata(), aio.Metadata(), details)
-    assert f"{problem}   ({hint}" in refusal_reason(error, Credentials())
+    refusal = refusal_in(error, "n1:7001", Credentials())
+    assert refusal.reason == f"n1:7001: its certificate is not trusted: {problem}"
+    assert refusal.remedy.startswith(hint)
 
 
 @on_each_loop

@@ -12,5 +12,5 @@ def test_leader_that_only_refuses_us_is_not_reported_as_missing():
     lab = Lab()
     lab.receive(heartbeat(leader="b"))
     followers = {name: replace(lab.node.status(), server_id=name) for name in "ac"}
-    facts = Facts(ClusterStatus({}, followers), silent={"b": "it refuses our certificate"}, refused=("b",))
+    facts = Facts(ClusterStatus({}, followers), silent={"b": "it refuses our certificate"}, refused={"b": ""})
     assert [diagnosis.name for diagnosis in examine(facts)] == ["refused"]

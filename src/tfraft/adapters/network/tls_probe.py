@@ -6,11 +6,14 @@ a server behind it. So the probe connects again, with and without TLS. It sends 
 
 import asyncio
 import ssl
+from contextlib import suppress
 from typing import Any, Final
 
+from tfraft.adapters.network.absence import error_at
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.wrong_port import probe
 from tfraft.adapters.security.tls import Tls
+from tfraft.errors import NotLetIn
 
 TIMEOUT_S: Final = 2.0
 
@@ -25,30 +28,29 @@ _REMEDIES: Final = {
 _OTHER_AUTHORITY: Final = "give the server a certificate of your authority, or pass its authority with --tls-ca FILE"
 
 
-async def tls_problem(address: str, credentials: Credentials) -> str:
-    """The TLS problem that prevents a connection to `address`, with the remedy in parentheses.
-
-    Empty if there is no such problem, or if the probe fails."""
-    try:
+async def tls_problem(address: str, credentials: Credentials) -> NotLetIn | None:
+    """The TLS problem that prevents a connection to `address`. None if there is none, or if the probe fails."""
+    with suppress(OSError, ValueError):  # A timeout is an OSError as well.
         async with asyncio.timeout(TIMEOUT_S):
             if credentials.tls is not None:
                 return await _problem_with_tls(address, credentials.tls, credentials.tls_arguments(address))
-            return "it requires TLS   (--tls-ca FILE)" if await _uses_tls(address) else ""
-    except OSError, ValueError:  # A timeout is an OSError as well.
-        return ""
+            if await _uses_tls(address):
+                return error_at(NotLetIn, address, "it requires TLS", remedy="--tls-ca FILE")
+    return None
 
 
-async def _problem_with_tls(address: str, tls: Tls, arguments: dict[str, Any]) -> str:
+async def _problem_with_tls(address: str, tls: Tls, arguments: dict[str, Any]) -> NotLetIn | None:
     try:
         if await _gets_answer(address, arguments):
-            return ""
+            return None
     except ssl.SSLCertVerificationError as error:
-        return _describe_untrusted(error, arguments["server_hostname"])
+        return _why_untrusted(address, error, arguments["server_hostname"])
     if await _uses_tls(address):
-        return _why_we_are_refused(tls)
+        return _why_we_are_refused(address, tls)
     if await _gets_answer(address, {}):
-        return "it does not use TLS   (start it with --tls-ca, --tls-cert and --tls-key, or connect without --tls-ca)"
-    return ""
+        remedy = "start it with --tls-ca, --tls-cert and --tls-key, or connect without --tls-ca"
+        return error_at(NotLetIn, address, "it does not use TLS", remedy)
+    return None
 
 
 async def _gets_answer(address: str, arguments: dict[str, Any]) -> bool:
@@ -70,15 +72,18 @@ async def _uses_tls(address: str) -> bool:
     return False
 
 
-def _describe_untrusted(error: ssl.SSLCertVerificationError, host: str) -> str:
+def _why_untrusted(address: str, error: ssl.SSLCertVerificationError, host: str) -> NotLetIn:
     if error.verify_code in _WRONG_HOST:
-        return f"its certificate is not valid for {host}   (create one with tf-raft cert ID --host {host})"
+        remedy = f"create one with tf-raft cert ID --host {host}"
+        return error_at(NotLetIn, address, f"its certificate is not valid for {host}", remedy)
     remedy = _REMEDIES.get(error.verify_code, _OTHER_AUTHORITY)
-    return f"its certificate is not trusted: {error.verify_message}   ({remedy})"
+    return error_at(NotLetIn, address, f"its certificate is not trusted: {error.verify_message}", remedy)
 
 
-def _why_we_are_refused(tls: Tls) -> str:
+def _why_we_are_refused(address: str, tls: Tls) -> NotLetIn:
     """A server ends the connection without a reason if it lacks or distrusts the certificate of a client."""
     if tls.pem().certificate is None:
-        return "it closed the connection: it may require a client certificate   (--tls-cert FILE --tls-key FILE)"
-    return "it refuses our certificate   (check that ours has not expired, and that its tls_ca contains our authority)"
+        remedy = "--tls-cert FILE --tls-key FILE"
+        return error_at(NotLetIn, address, "it closed the connection: it may require a client certificate", remedy)
+    remedy = "check that ours has not expired, and that its tls_ca contains our authority"
+    return error_at(NotLetIn, address, "it refuses our certificate", remedy)

@@ -19,7 +19,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
-from tfraft.adapters.network.absence import ASSEMBLED, NOT_JOINED
+from tfraft.adapters.network.absence import assembled_node_error
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.lookups import is_looking_up, with_lookup_errors
 from tfraft.adapters.network.wire.identity import Claim, Identification, are_related, majority_cluster
@@ -38,9 +38,10 @@ from tfraft.client.tcp.succession import (
     probe,
     replaced_among,
 )
+from tfraft.core.causes import cause_of
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import AnswerStatus, ClientQuery
-from tfraft.errors import NotLetIn, SettingError, Unavailable
+from tfraft.errors import NOT_JOINED, Cause, NotLetIn, SettingError, Unavailable
 from tfraft.support.backoff import Backoff
 from tfraft.support.system.closing import uninterruptible
 
@@ -377,7 +378,7 @@ class ClusterConnection:
             if server.refusal:
                 raise NotLetIn(f"{server.address}: {server.refusal}")
             if await _is_assembled(server):
-                raise NotLetIn(f"{server.address}: {ASSEMBLED}")
+                raise assembled_node_error(server.address)
             if server.identification is not None or isinstance(server.failure, ConnectionRefusedError):
                 continue
             if other := await identify_service(server.address, self._credentials):
@@ -390,7 +391,7 @@ class ClusterConnection:
             if server.identification is not None:
                 unexplained = f"{server.identification.server_id} {NOT_JOINED}"
                 answer = await server.request(ClientQuery(NO_EFFECT), FIRST_PAUSE_S)  # Its refusal has the reason.
-                return Unavailable(answer.reason if NOT_JOINED in answer.reason else unexplained)
+                return Unavailable(answer.reason if cause_of(answer) is Cause.NOT_JOINED else unexplained)
             if isinstance(server.failure, Unavailable | ConnectionResetError):
                 advice = "requires TLS (tls_ca)" if self._credentials.tls is None else "needs other TLS settings"
                 return NotLetIn(f"{server.address}: it closed the connection: maybe it {advice}")
@@ -407,7 +408,7 @@ async def _is_assembled(server: FollowedServer) -> bool:
     if server.identification is None:
         return False
     answer = await server.request(ClientQuery(NO_EFFECT), FIRST_PAUSE_S)
-    if answer.status is AnswerStatus.TIMEOUT or NOT_JOINED in answer.reason or not server.is_connected:
+    if answer.status is AnswerStatus.TIMEOUT or cause_of(answer) is Cause.NOT_JOINED or not server.is_connected:
         return False
     try:
         latest = await server.identify(ANSWER_TIMEOUT_S)  # It may have joined meanwhile.

@@ -30,7 +30,9 @@ async def request_status(request: Awaitable[NodeStatus | None]) -> StatusReply:
     except Unavailable as error:
         # A traceback would keep the gRPC call alive, whose channel then dials on after it is closed. `copy` would keep
         # the traceback in a program that uses tblib, as dask does.
-        return StatusReply(error=type(error)(*error.args))
+        without_traceback = type(error)(*error.args)
+        vars(without_traceback).update(vars(error))
+        return StatusReply(error=without_traceback)
     uncertainty_s = (time.time() - requested_at_s) / 2
     clock_s = status.clock_s if status else 0.0
     return StatusReply(status, clock=ClockReading(clock_s - requested_at_s - uncertainty_s, uncertainty_s))

@@ -6,14 +6,13 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from typing import Final
 
-from tfraft.adapters.network.absence import NOT_JOINED
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.tcp.server import TcpServer
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
-from tfraft.errors import Unavailable
+from tfraft.errors import NOT_JOINED, Cause, Unavailable
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.ports import OnAnswer, OnReply
 from tfraft.server.config.addresses import host_of, port_of
@@ -85,7 +84,7 @@ class _WaitingServer(ReadOnlyAdmin):
         """Ignore the message: it was meant for another server that had this address before."""
 
     def request(self, request: NodeRequest, on_answer: OnAnswer) -> None:
-        on_answer(Answer(AnswerStatus.NOT_LEADER, reason=self._pauses.explain()))
+        on_answer(Answer(AnswerStatus.NOT_LEADER, reason=self._pauses.explain(), cause=Cause.NOT_JOINED))
 
     def status(self) -> NodeStatus:
         raise Unavailable(self._pauses.explain())

@@ -55,20 +55,15 @@ def _running_but_absent(facts: Facts, name: str, why: str) -> Diagnosis | None:
 
     `name` is the id of a member, or an address."""
     subject = name if name in facts.silent else f"The server at {name}"
-    reason, _, remedy = why.partition("   (")  # Error messages have the form "reason   (remedy)".
     if name in facts.starting:
-        return Diagnosis("starting", Severity.WARNING, f"{subject} is starting.", f"{reason}.", _WAIT)
+        return Diagnosis("starting", Severity.WARNING, f"{subject} is starting.", f"{why}.", _WAIT)
     if name in facts.waiting:
         remedy = "Remove that cause. The server keeps trying, and needs a restart only if you change its settings."
         return Diagnosis("no-member", Severity.WARNING, f"{subject} is waiting to join.", f"{why}.", remedy)
     if name in facts.refused:
-        return Diagnosis(
-            "refused",
-            Severity.WARNING,
-            f"{subject} is running, but the connection to it fails.",
-            f"{reason}.",
-            _as_sentence(remedy.removesuffix(")") or "check the address, the certificates and the login"),
-        )
+        what = f"{subject} is running, but the connection to it fails."
+        remedy = facts.refused[name] or "check the address, the certificates and the login"
+        return Diagnosis("refused", Severity.WARNING, what, f"{why}.", _as_sentence(remedy))
     if name in facts.out_of_reach:
         what = f"The cluster works with a quorum, but {name} cannot be reached from here."
         why = f"It gives us no answer at {facts.cluster.addresses[name]}."

@@ -10,18 +10,24 @@ import msgspec
 from grpc import StatusCode
 
 from tfraft.adapters.network import raft_pb2 as pb
-from tfraft.adapters.network.absence import ASSEMBLED, LOADING, NOT_JOINED, STILL_STARTING, NotJoined, StillStarting
+from tfraft.adapters.network.absence import (
+    NameNotFound,
+    NotJoined,
+    StillStarting,
+    assembled_node_error,
+    error_at,
+    read_absence,
+)
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.backups import PART_TIMEOUT_S, receive_backup
 from tfraft.adapters.network.grpc.channel import GrpcChannel, cancelled_from_outside
-from tfraft.adapters.network.grpc.refusals import refusal_reason
+from tfraft.adapters.network.grpc.refusals import refusal_in
 from tfraft.adapters.network.lookups import wait_for_name, why_unresolved
 from tfraft.adapters.network.tls_probe import tls_problem
 from tfraft.adapters.network.wire.messages import MalformedMessage
 from tfraft.adapters.network.wrong_port import identify_service
 from tfraft.core.base import Snapshot
-from tfraft.core.causes import read_refusal
-from tfraft.errors import Cause, NotLetIn, RoleMissing, Unavailable
+from tfraft.errors import NotLetIn, RoleMissing, Unavailable
 from tfraft.node.reporting.status import Event, LogEntry, NodeStatus
 from tfraft.support.record import prepare_decoding, record
 from tfraft.trace.step import Network, Step
@@ -40,8 +46,6 @@ def _may_be_tls(error: grpc.aio.AioRpcError) -> bool:
     return error.code() is StatusCode.UNAVAILABLE and any(text in details for text in _ENDED_CONNECTION)
 
 
-NO_BACKUP: Final = "no backup: "
-"""Tells the reason that a node gives from a failure of the connection, which has the same status."""
 MAX_EVENTS: Final = 256
 """Number of recent events sent to a new watcher, and maximum number queued for a slow one; the oldest are dropped."""
 
@@ -78,7 +82,7 @@ class AdminClient:
             if not self._has_answered:
                 other_service = await identify_service(self._address, self._credentials, needs_grpc=True)
                 if other_service:
-                    raise NotLetIn(f"{self._address}: {other_service}") from None
+                    raise error_at(NotLetIn, self._address, other_service) from None
             raise
         self._has_answered = True
         return status
@@ -157,7 +161,7 @@ class AdminClient:
                 await self._connection.look_up()
                 await self._connection.renew()
         except TimeoutError:
-            raise Unavailable(f"the node at {self._address} does not answer: its name is not resolved yet") from None
+            raise self._no_answer(Unavailable, "its name is not resolved yet") from None
         return self._connection.admin_stub
 
     async def _ask[T](self, name: str, body: object, kind: type[T], timeout_s: float) -> T:
@@ -170,11 +174,11 @@ class AdminClient:
                 if error.code() is StatusCode.UNIMPLEMENTED:
                     # This fails, too, if the server is not ours.
                     await self._connection.stub.identify(pb.Identify(), timeout=timeout_s, metadata=self._metadata)
-                    raise NotLetIn(f"{self._address}: {ASSEMBLED}") from None
+                    raise assembled_node_error(self._address) from None
                 if _may_be_tls(error):
                     problem = await tls_problem(self._address, self._credentials)
                     if problem:
-                        raise NotLetIn(f"{self._address}: {problem}") from None
+                        raise problem from None
                 raise
 
     @contextmanager
@@ -182,26 +186,29 @@ class AdminClient:
         try:
             yield
         except grpc.aio.AioRpcError as error:
-            details = error.details() or ""
-            if details.endswith(STILL_STARTING):
-                raise StillStarting(f"{self._address}: {LOADING}") from None
-            if NOT_JOINED in details:
-                raise NotJoined(f"{self._address}: {details}") from None
-            if details.startswith(NO_BACKUP):
-                raise Unavailable(details.removeprefix(NO_BACKUP)) from None
-            if why := refusal_reason(error, self._credentials):
-                error_class = RoleMissing if read_refusal(why).cause is Cause.ROLE_MISSING else NotLetIn
-                if error_class is NotLetIn:
-                    self.doubt_address()
-                raise error_class(f"{self._address}: {why}") from None
-            why = why_unresolved(self._address) or details
-            raise Unavailable(f"the node at {self._address} does not answer: {why}") from None
+            raise self._explain(error) from None
         except (msgspec.MsgspecError, MalformedMessage) as error:
-            raise Unavailable(f"the node at {self._address} uses another version of the protocol: {error}") from None
+            finding = f"the node at {self._address} uses another version of the protocol"
+            raise error_at(Unavailable, finding, str(error)) from None
         except asyncio.CancelledError, grpc.aio.UsageError:
             if cancelled_from_outside():
                 raise
             raise Unavailable(f"the connection to {self._address} was closed") from None
+
+    def _explain(self, error: grpc.aio.AioRpcError) -> Unavailable:
+        details = error.details() or ""
+        if absence := read_absence(self._address, details):
+            return absence
+        if refusal := refusal_in(error, self._address, self._credentials):
+            if not isinstance(refusal, RoleMissing):
+                self.doubt_address()
+            return refusal
+        if why := why_unresolved(self._address):
+            return self._no_answer(NameNotFound, why)
+        return self._no_answer(Unavailable, details)
+
+    def _no_answer(self, kind: type[Unavailable], why: str) -> Unavailable:
+        return error_at(kind, f"the node at {self._address} does not answer", why)
 
 
 def write_json(body: object) -> pb.Json:

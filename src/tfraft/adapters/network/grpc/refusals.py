@@ -9,15 +9,18 @@ import re
 import socket
 import ssl
 from contextlib import suppress
+from functools import partial
 from typing import Final
 
 import grpc
 from grpc import StatusCode
 
 from tfraft.adapters.network import keep_after_fork, use_grpc
-from tfraft.adapters.network.absence import NOT_YOUR_PORT
+from tfraft.adapters.network.absence import NOT_YOUR_PORT, error_at
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.security.tls import Pem
+from tfraft.core.causes import read_refusal
+from tfraft.errors import Cause, NotLetIn, RoleMissing, with_remedy
 
 _TRIAL_TIMEOUT_S: Final = 2.0
 _REFUSALS: Final = (StatusCode.PERMISSION_DENIED, StatusCode.RESOURCE_EXHAUSTED)
@@ -32,27 +35,32 @@ _REMEDIES: Final = {
 """The advice for a certificate that gRPC cannot verify, by a part of its reason."""
 
 
-def refusal_reason(error: grpc.aio.AioRpcError, credentials: Credentials, server_id: str = "") -> str:
-    """Why the server refuses the call, or why it is not trusted; empty for all other errors.
+def refusal_in(
+    error: grpc.aio.AioRpcError, address: str, credentials: Credentials, server_id: str = ""
+) -> NotLetIn | None:
+    """Why the server at `address` refuses the call, or why it is not trusted; None for all other errors.
 
     `server_id` is the server that a node has called, if it knows that."""
     details = error.details() or ""
+    not_let_in = partial(error_at, NotLetIn, address)
     if error.code() in _REFUSALS:
-        return f"it refuses: {details}"
+        kind = RoleMissing if read_refusal(details).cause is Cause.ROLE_MISSING else NotLetIn
+        return error_at(kind, address, f"it refuses: {details}")
     if error.code() is StatusCode.UNAUTHENTICATED:
         if details.startswith(NOT_YOUR_PORT):  # No login would help.
-            return details
+            return not_let_in(details)
         if credentials.server_id and credentials.tls is not None:
-            return f"it refuses this server: {details}"
-        advice = "check the password, and the file of users on that server" if credentials.login else "--user NAME"
-        return f"it requires authentication: {details}   ({advice})"
+            return not_let_in(f"it refuses this server: {details}")
+        remedy = "check the password, and the file of users on that server" if credentials.login else "--user NAME"
+        return not_let_in(f"it requires authentication: {details}", remedy)
     if problem := _verification_problem(details):
-        return f"its certificate is not trusted: {problem}"
+        return not_let_in(f"its certificate is not trusted: {problem}", _remedy_for(problem))
     if "Hostname Verification Check failed" in details:
         if server_id and credentials.tls is not None:
-            return f"its certificate does not name it as a server: {credentials.tls.requirement_for(server_id)}"
-        return "its certificate is not valid for this address"
-    return ""
+            requirement = credentials.tls.requirement_for(server_id)
+            return not_let_in(f"its certificate does not name it as a server: {requirement}")
+        return not_let_in("its certificate is not valid for this address")
+    return None
 
 
 def why_grpc_refuses(pem: Pem, context: ssl.SSLContext, name: str) -> str:
@@ -72,7 +80,8 @@ def why_grpc_refuses(pem: Pem, context: ssl.SSLContext, name: str) -> str:
         call = method.future(b"", _TRIAL_TIMEOUT_S)
         if not _gets_data(listener, context) and call.code() is StatusCode.UNAVAILABLE:
             details = call.details() or ""
-            return _verification_problem(details) or details
+            problem = _verification_problem(details)
+            return with_remedy(problem, _remedy_for(problem)) if problem else details
     return ""
 
 
@@ -87,11 +96,10 @@ def _gets_data(listener: socket.socket, context: ssl.SSLContext) -> bool:
 
 
 def _verification_problem(details: str) -> str:
-    """Why gRPC could not verify a certificate, with the remedy if we know one; empty if it has another error."""
+    """Why gRPC could not verify a certificate; empty if it has another error."""
     match = re.search(r"(?:CERTIFICATE_VERIFY_FAILED|X\.509 certificate routines:\w+:\w+): ([^:]*)", details)
-    if match is None:
-        return ""
-    for part, remedy in _REMEDIES.items():
-        if part in match[1]:
-            return f"{match[1]}   ({remedy})"
-    return match[1]
+    return match[1] if match else ""
+
+
+def _remedy_for(problem: str) -> str:
+    return next((remedy for part, remedy in _REMEDIES.items() if part in problem), "")

@@ -65,7 +65,10 @@ def explain_refusal(refusal: str) -> str:
 
 
 def refusing_cluster(refusal: str) -> str:
-    """The id of the other cluster that a server belongs to, if that is why it refuses a call; otherwise empty."""
+    """The id of the other cluster that a server belongs to, if that is why it refuses a call; otherwise empty.
+
+    A refusal of a connection is only a text, in all releases. `Claim` writes it, and only this function takes it
+    apart."""
     if not refusal.startswith(OTHER_CLUSTER):
         return ""
     cluster_id, _, _ = refusal.removeprefix(OTHER_CLUSTER).partition(",")
