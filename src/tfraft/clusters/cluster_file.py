@@ -87,7 +87,7 @@ def decode(text: bytes, name: str) -> ClusterFile:
         if duplicates := sorted({server for server in ids if ids.count(server) > 1}):
             refuse_damaged(name, f"it names {duplicates[0]} twice")
     except CorruptState as error:
-        cause, _, _ = str(error).rpartition(" Do not use an older copy")  # This file has no votes.
-        raise CorruptState(f"{cause} Correct the file, {FOR_LOCAL_CLUSTERS}") from None
+        # The usual advice does not fit, since this file has no votes.
+        raise CorruptState(f"{error.damage}. Nothing was changed. Correct the file, {FOR_LOCAL_CLUSTERS}") from None
     nodes = tuple(NodeRecord(node.id, node.address, node.started) for node in file.nodes)
     return ClusterFile(file.cluster_id, file.kind, file.state, nodes)

@@ -311,7 +311,9 @@ def _position(text: bytes, position: int) -> str:
 
 def refuse_damaged(name: str, what: str) -> NoReturn:
     """Raise CorruptState for the file `name`; `what` is the position and the reason."""
-    raise CorruptState(
-        f"{name} is damaged: {what}. Nothing was changed. Do not use an older copy, since its votes would be "
-        f"missing: {SEE_WHAT_IS_LEFT}"
-    )
+    damage = f"{name} is damaged: {what}"
+    text = f"{damage}. Nothing was changed. Do not use an older copy, since its votes would be missing"
+    error = CorruptState(f"{text}: {SEE_WHAT_IS_LEFT}")
+    error.damage = damage
+    error.without_link = text
+    raise error

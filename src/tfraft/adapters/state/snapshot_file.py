@@ -70,4 +70,7 @@ def mismatch_error(written: Snapshot, expected: Snapshot) -> CorruptSnapshot:
 
 def refuse(name: str, what: str) -> NoReturn:
     """Raise `CorruptSnapshot` for the file `name`; `what` is the reason."""
-    raise CorruptSnapshot(f"{name} is damaged: {what}. Nothing was changed")
+    damage = f"{name} is damaged: {what}"
+    error = CorruptSnapshot(f"{damage}. Nothing was changed")
+    error.damage = damage
+    raise error

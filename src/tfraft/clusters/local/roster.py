@@ -12,7 +12,7 @@ from tfraft.clusters.cluster import Member, NodeState
 from tfraft.clusters.health import ClusterHealth, Quorum
 from tfraft.clusters.leadership import Leadership
 from tfraft.core.configuration import Configuration, ServerId
-from tfraft.errors import SettingError, for_local_cluster
+from tfraft.errors import SettingError
 from tfraft.node.reporting.status import Event, EventKind, NodeStatus
 from tfraft.trace.step import Network
 
@@ -166,7 +166,6 @@ class Roster:
         """Process an event of a node. Its STOPPED event may get lost, so we ignore it, and `set_state` creates one."""
         if event.kind is EventKind.STOPPED or event.server_id not in self._members:
             return
-        event = replace(event, text=for_local_cluster(event.text))
         self._publish(event)
         if event.kind is EventKind.STORAGE_FAILED:
             self.set_state(event.server_id, NodeState.FAILED, event.text)

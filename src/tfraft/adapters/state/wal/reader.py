@@ -213,7 +213,7 @@ class LogReader:
         try:
             closed_at = read_end(self._files, self._directory, self._metadata.log_id)
         except CorruptState as error:
-            raise self._damage(segment, f"it may have continued, since {error}", offset) from error
+            raise self._damage(segment, f"it may have continued, since {error.damage}", offset) from error
         minimum_end = max(self._metadata.place, closed_at)
         if (segment, offset) < minimum_end:
             minimum_segment, minimum_offset = minimum_end
