@@ -78,6 +78,14 @@ def test_events_below_the_level_are_not_logged_and_a_disk_failure_is_an_error() 
     assert [document["level"] for document in documents(stream)] == ["ERROR"]
 
 
+def test_snapshot_is_a_warning_only_if_it_has_failed() -> None:
+    stream = io.StringIO()
+    log_to(stream, LogFormat.JSON, LogLevel.INFO)
+    log_event(logger, Event(0.0, "n1", EventKind.SNAPSHOT, 1, "taken"))
+    log_event(logger, Event(0.0, "n1", EventKind.SNAPSHOT, 1, "disk full", is_fault=True))
+    assert [document["level"] for document in documents(stream)] == ["INFO", "WARNING"]
+
+
 @pytest.mark.parametrize("format_", [LogFormat.HUMAN, LogFormat.JSON])
 def test_input_from_outside_cannot_start_a_line_or_move_the_cursor(format_: LogFormat) -> None:
     stream = io.StringIO()

@@ -40,8 +40,7 @@ def log_to(stream: TextIO, format_: LogFormat, level: LogLevel, **fields: str) -
 def log_event(logger: logging.Logger, event: Event) -> None:
     """Log an event of a node."""
     fields = {"server_id": event.server_id, "term": event.term, "kind": event.kind.value, "section": event.section}
-    is_failed_snapshot = event.kind is EventKind.SNAPSHOT and " could not " in event.text
-    level = logging.WARNING if is_failed_snapshot else _LEVELS.get(event.kind, logging.INFO)
+    level = logging.WARNING if event.is_fault else _LEVELS.get(event.kind, logging.INFO)
     logger.log(level, "%s", event.text, extra={"fields": fields})
 
 

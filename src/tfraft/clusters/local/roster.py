@@ -150,7 +150,9 @@ class Roster:
             text = f"{server_id} {state.value}"
             if detail:
                 text += f": {detail}"
-            self._publish(Event(time.time(), server_id, EventKind.STOPPED, self._leadership.term, text))
+            was_killed = state is NodeState.KILLED
+            event = Event(time.time(), server_id, EventKind.STOPPED, self._leadership.term, text, is_fault=was_killed)
+            self._publish(event)
 
     def remove(self, server_id: ServerId) -> None:
         """Remove a node."""

@@ -50,5 +50,5 @@ def step_of(event: Event) -> Step:
         state = {**DOWN, "paused": False}
     elif event.kind in _ROLES:
         state = {"term": event.term, "role": _ROLES[event.kind]}
-    action = "Crash" if event.kind is EventKind.STOPPED and "killed" in event.text else _ACTIONS[event.kind]
+    action = "Crash" if event.kind is EventKind.STOPPED and event.is_fault else _ACTIONS[event.kind]
     return Step(event.at_s, action, event.server_id, state, text=event.text, section=event.section)

@@ -219,11 +219,11 @@ class Compaction:
     def _on_refused(self, why: str) -> None:
         """Report that the snapshot has failed. The log grows until the next one."""
         text = f"{self._raft.state.server_id} could not take a snapshot, and did not compact its log: {why}"
-        self._events.report(EventKind.SNAPSHOT, text, "§5.1")
+        self._events.report(EventKind.SNAPSHOT, text, "§5.1", is_fault=True)
 
     def _on_not_received(self, why: str) -> None:
         text = f"{self._raft.state.server_id} could not store the leader's snapshot, and will try again: {why}"
-        self._events.report(EventKind.SNAPSHOT, text, "§5.1")
+        self._events.report(EventKind.SNAPSHOT, text, "§5.1", is_fault=True)
 
     def _on_trimmed(self, error: TfRaftError | None) -> None:
         if error is not None and not self._stopped:
