@@ -37,7 +37,6 @@ class Bucket:
     def put(self, key: bytes, value: Value) -> Value:
         """Set `key` to `value`, and return `value`."""
         self.values[key] = untracked(value)
-        untracked(self.values)
         return value
 
     def copy(self) -> Bucket:

@@ -80,7 +80,6 @@ class StreamValue(ChunkedValue):
     def add_group(self, name: bytes, group: ConsumerGroup) -> None:
         """Add a consumer group, or replace the one of this name."""
         self.groups[name] = untracked(group)
-        untracked(self.groups)
 
     def find(self, entry_id: int) -> Entry | None:
         """The entry with this ID, if there is one."""

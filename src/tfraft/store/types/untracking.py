@@ -5,7 +5,8 @@ even the thread that reports a busy server (`node/busy.py`). Values never refer 
 counts alone free them. Each container whose number or size grows with the data is therefore untracked when it is
 created or stored. The collector keeps its settings, and still finds the cycles among all other objects of the process.
 
-Python tracks a dict again whenever a container is put into it, or another dict is merged into it.
+Python tracks every new dict, also an empty one or a copy. An untracked dict stays so when items are put into it. But
+Python 3.14, unlike 3.15, tracks an empty dict again when a tracked one is merged into it.
 """
 
 import ctypes
