@@ -17,12 +17,14 @@ from tfraft.tools.backup.offline_logs import logs_in, verify
 pytestmark = needs_unix("deletes open files")
 
 
-@pytest.mark.parametrize("step", [lambda home: home.record([]), lambda home: home.check("n1")], ids=["record", "start"])
+@pytest.mark.parametrize(
+    "step", [lambda home: home.record_nodes([]), lambda home: home.check("n1")], ids=["record", "start"]
+)
 def test_cluster_does_not_use_the_directory_of_another(tmp_path, step):
     settings = DirectorySettings(ClusterKind.MEMORY, data=tmp_path)
-    with closing(ClusterDirectory.open(settings)) as old:
+    with closing(ClusterDirectory.for_settings(settings)) as old:
         shutil.rmtree(tmp_path)
-        ClusterDirectory.open(settings).close()
+        ClusterDirectory.for_settings(settings).close()
         before = contents(tmp_path)
         with pytest.raises(DataError, match="was replaced"):
             step(old)
