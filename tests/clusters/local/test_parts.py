@@ -318,10 +318,10 @@ def test_lease_reads_are_allowed_only_if_requested() -> None:
         for wanted in (False, True):
             cluster = open_cluster(kind, lease_reads=wanted)
             assert isinstance(cluster, MemoryCluster | ProcessCluster)
-            assert cluster._config.lease_reads is wanted
+            assert cluster._options.config.lease_reads is wanted
     chosen = open_cluster("memory", config=tfraft.RaftConfig(lease_reads=True))
     assert isinstance(chosen, MemoryCluster)
-    assert chosen._config.lease_reads
+    assert chosen._options.config.lease_reads
 
 
 # --- Public names ---

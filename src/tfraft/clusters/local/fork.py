@@ -27,9 +27,9 @@ class Fork(MemoryCluster):
 
     def __init__(self, of: MemoryCluster, moment: ClusterMoment) -> None:
         seed = round(moment.at_s * 1000)
-        super().__init__(
-            config=of._config, machine=of._machine.create, objects=of._objects, seed=seed, slow_motion=True
-        )
+        config = of._options.config
+        objects = of._options.objects
+        super().__init__(config=config, machine=of._machine.create, objects=objects, seed=seed, slow_motion=True)
         self._kind = "fork"
         self._roster.prefix = of._roster.prefix
         self._moment = moment
@@ -43,7 +43,7 @@ class Fork(MemoryCluster):
             self._disks[server_id].snapshot_data = copy.data
         assert self._clock is not None, "it has slow motion"
         if not self._is_manual:
-            self._pace = max(SLOWEST, min(1.0, round(of._config.election_timeout_s / FIRST_ELECTION_DELAY_S, 3)))
+            self._pace = max(SLOWEST, min(1.0, round(config.election_timeout_s / FIRST_ELECTION_DELAY_S, 3)))
             self._clock.set_rate(self._pace)
 
     def _first_nodes(self) -> Sequence[NodeRecord]:
