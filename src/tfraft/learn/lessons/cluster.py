@@ -119,7 +119,7 @@ class TabCluster(MemoryCluster):
         for _ in range(SKIPS):
             if self._roster.leads.is_set():
                 return
-            self._clock.skip(2 * self._config.election_timeout_s / SKIPS)
+            self._clock.skip(2 * self._options.config.election_timeout_s / SKIPS)
             await asyncio.sleep(0.001)
         await super()._await_leader()
 
