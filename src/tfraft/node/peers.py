@@ -15,6 +15,7 @@ from tfraft.node.reporting.counters import HasMetrics
 from tfraft.node.reporting.status import Sample
 from tfraft.node.snapshotting.snapshots import send_piece
 from tfraft.ports import OnReply, PeerConnection, PeerFactory, SnapshotStore, notify_when_gone
+from tfraft.support.system.futures import cancel_and_wait
 
 REPLIES = get_args(Reply)
 CHECK_INTERVAL_S: Final = 2.0
@@ -109,9 +110,7 @@ class Peers:
 
     async def close(self) -> None:
         """Close all connections."""
-        if self._watch_task is not None:
-            self._watch_task.cancel()
-            await asyncio.wait([self._watch_task])
+        await cancel_and_wait(self._watch_task)
         await self._connections.close()
 
     def _address_of(self, server: ServerId) -> str:

@@ -1,6 +1,7 @@
-"""Helpers for futures that callbacks complete, or that several tasks share."""
+"""Helpers for futures that callbacks complete, that several tasks share, or that have to end."""
 
 import asyncio
+from typing import Any
 
 
 def settle[T](future: asyncio.Future[T], result: T) -> None:
@@ -17,3 +18,12 @@ async def result_of_shared[T](future: asyncio.Future[T]) -> T:
         future.add_done_callback(lambda done: done.cancelled() or done.exception())
         await asyncio.wait([future])
     return future.result()
+
+
+async def cancel_and_wait(*tasks: asyncio.Task[Any] | None) -> None:
+    """Cancel these tasks, and wait for their end. None stands for a task that was never started."""
+    started = [task for task in tasks if task is not None]
+    for task in started:
+        task.cancel()
+    if started:
+        await asyncio.wait(started)

@@ -8,6 +8,7 @@ from typing import Final
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.node.node import RaftNode
 from tfraft.node.reporting.status import NodeStatus
+from tfraft.support.system.futures import cancel_and_wait
 from tfraft.tools.doctor.diagnosis import Diagnosis
 from tfraft.tools.doctor.facts_from_addresses import FactCollector
 from tfraft.tools.doctor.rules import examine
@@ -38,9 +39,7 @@ class SelfExamination:
 
     async def close(self) -> None:
         """End the examination in progress."""
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.wait([self._task])
+        await cancel_and_wait(self._task)
 
     async def _examine(self) -> None:
         # The node is asked directly, since a server behind a NAT may not reach its own address.

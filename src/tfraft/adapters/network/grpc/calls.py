@@ -8,6 +8,7 @@ from typing import Any
 from grpc import StatusCode
 
 from tfraft.adapters.network.grpc.channel import Context
+from tfraft.support.system.futures import cancel_and_wait
 
 
 class Calls:
@@ -38,10 +39,10 @@ class Calls:
         self._ending = True
         for callback in self._at_end:
             callback()
-        await _cancel(self._endless)
+        await cancel_and_wait(*self._endless)
         if self._finite:
             await asyncio.wait(self._finite, timeout=grace_s)
-        await _cancel(self._finite)
+        await cancel_and_wait(*self._finite)
 
     @asynccontextmanager
     async def _track(self, tasks: set[asyncio.Task[Any]], context: Context) -> AsyncIterator[None]:
@@ -55,10 +56,3 @@ class Calls:
             if not self._ending:
                 raise
             await context.abort(StatusCode.UNAVAILABLE, "the server is stopping")
-
-
-async def _cancel(tasks: set[asyncio.Task[Any]]) -> None:
-    for task in tasks:
-        task.cancel()
-    if tasks:
-        await asyncio.wait(tasks)

@@ -10,6 +10,7 @@ from typing import Final
 
 from tfraft.adapters.network.sockets import connect_socket
 from tfraft.support.system.connections import REFUSES_SLOWLY
+from tfraft.support.system.futures import cancel_and_wait
 
 _HEAD_START_S: Final = 0.02
 """The time for gRPC to reconnect before a probe. An ending process also closes its port in this time."""
@@ -41,9 +42,7 @@ class RefusalProbe:
     async def close(self) -> None:
         """Cancel the current probe."""
         self._is_armed = False
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.wait([self._task])
+        await cancel_and_wait(self._task)
 
     async def _is_refused(self) -> bool:
         await asyncio.sleep(_HEAD_START_S)
