@@ -5,13 +5,14 @@ The rules are in `access/guard.py`. A node states its identity in a `Claim` with
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
-from typing import NoReturn, Protocol
+from typing import NoReturn
 
 from grpc import StatusCode
 
 from tfraft.adapters.network.access.access_watch import AccessEnded, while_admitted
 from tfraft.adapters.network.access.credentials import LOGIN_KEY
 from tfraft.adapters.network.access.guard import NO_GUARD, AccessGrant, Denied, Guard, Remote
+from tfraft.adapters.network.grpc.budgeted_relay import BudgetedRelayEnd
 from tfraft.adapters.network.grpc.channel import Context
 from tfraft.adapters.network.wire.identity import Claim, Identity
 from tfraft.adapters.security.login import Login
@@ -19,46 +20,20 @@ from tfraft.adapters.security.permissions import MINIMUM_RANKS, why_forbidden
 from tfraft.errors import Refused
 
 
-class CallerLookup(Protocol):
-    """Identifies connections by the peer names that gRPC reports."""
+class CallerLookup:
+    """Identifies connections by the peer names that gRPC reports. This base class is for a gRPC server with a port of
+    its own, which knows only their addresses."""
 
     def remote(self, peer: str) -> Remote | None:
         """The client at the other end; None if it did not connect through our port."""
+        return Remote(peer)
 
     def on_authenticated(self, peer: str, claim: Claim | None) -> None:
         """Called when the client has been authenticated."""
 
-    def executing(self, peer: str) -> AbstractContextManager[None]:
-        """A context in which a call of this client counts in the request budget."""
-
-    def watching(self, peer: str, on_read: Callable[[int], None]) -> AbstractContextManager[None]:
-        """A context in which `on_read` gets the size of every read from the connection of this client."""
-
-    def waited_s(self, peer: str, sent_at: float) -> float:
-        """How long a call that this client has sent at this time of its own has waited for the request budget."""
-
-
-class AddressOnly:
-    """The `CallerLookup` of a gRPC server with its own port."""
-
-    def remote(self, peer: str) -> Remote | None:
-        """Only the address is known."""
-        return Remote(peer)
-
-    def on_authenticated(self, peer: str, claim: Claim | None) -> None:
-        """Nothing to do."""
-
-    def executing(self, peer: str) -> AbstractContextManager[None]:
-        """Such a server has no budget."""
-        return nullcontext()
-
-    def watching(self, peer: str, on_read: Callable[[int], None]) -> AbstractContextManager[None]:
-        """gRPC shows only complete messages."""
-        return nullcontext()
-
-    def waited_s(self, peer: str, sent_at: float) -> float:
-        """Without a budget, no call waits."""
-        return 0.0
+    def relay_of(self, peer: str) -> BudgetedRelayEnd | None:
+        """The relay of this client. Without one, there is no request budget, and gRPC shows only complete messages."""
+        return None
 
 
 class GrpcGate:
@@ -67,7 +42,7 @@ class GrpcGate:
     def __init__(self, identity: Identity, guard: Guard = NO_GUARD, callers: CallerLookup | None = None) -> None:
         self.identity = identity
         self.guard = guard
-        self._callers = callers or AddressOnly()
+        self._callers = callers or CallerLookup()
 
     @asynccontextmanager
     async def admitted(self, context: Context, call: str) -> AsyncIterator[AccessGrant]:
@@ -105,15 +80,18 @@ class GrpcGate:
 
     def executing(self, context: Context) -> AbstractContextManager[None]:
         """A context in which this call counts in the request budget."""
-        return self._callers.executing(context.peer())
+        relay = self._callers.relay_of(context.peer())
+        return nullcontext() if relay is None else relay.executing()
 
     def watching(self, context: Context, on_read: Callable[[int], None]) -> AbstractContextManager[None]:
-        """See `CallerLookup.watching`."""
-        return self._callers.watching(context.peer(), on_read)
+        """A context in which `on_read` gets the size of every read from the connection of this call."""
+        relay = self._callers.relay_of(context.peer())
+        return nullcontext() if relay is None else relay.watching(on_read)
 
     def waited_s(self, context: Context, sent_at: float) -> float:
-        """See `CallerLookup.waited_s`."""
-        return self._callers.waited_s(context.peer(), sent_at)
+        """How long a call that its client has sent at this time of its own has waited for the request budget."""
+        relay = self._callers.relay_of(context.peer())
+        return 0.0 if relay is None else relay.waited_s(sent_at)
 
     async def check_claim(self, claim: Claim | None, context: Context) -> None:
         """Return if a call with this claim is for this server; otherwise end the call."""
