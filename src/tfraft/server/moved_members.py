@@ -17,7 +17,7 @@ from functools import partial
 from typing import Final
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
-from tfraft.adapters.network.grpc.server import identify
+from tfraft.adapters.network.grpc.peer import identify
 from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, NodeRequest

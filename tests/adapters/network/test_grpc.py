@@ -19,7 +19,7 @@ from tfraft.adapters.network import outbox
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.grpc import channel, running_server
 from tfraft.adapters.network.grpc.channel import Context, GrpcChannel
-from tfraft.adapters.network.grpc.server import GrpcPeerConnection, connect
+from tfraft.adapters.network.grpc.peer import GrpcPeerConnection, connect
 from tfraft.core.config import RaftConfig
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.core.messages import AppendEntries, InstallSnapshot

@@ -14,9 +14,10 @@ from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.connector import Connector
 from tfraft.adapters.network.grpc import peer as peer_module
 from tfraft.adapters.network.grpc.channel import Context
-from tfraft.adapters.network.grpc.server import GrpcServer, Identification, LeaderInfo, connect, connector, identify
+from tfraft.adapters.network.grpc.peer import connect, connector, identify
+from tfraft.adapters.network.grpc.server import GrpcServer
 from tfraft.adapters.network.tcp.frames import read_hello
-from tfraft.adapters.network.wire.identity import Claim, Identity, Versions
+from tfraft.adapters.network.wire.identity import Claim, Identification, Identity, LeaderInfo, Versions
 from tfraft.adapters.network.wire.messages import VERSION
 from tfraft.core.configuration import Configuration
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest

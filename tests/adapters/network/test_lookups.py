@@ -15,7 +15,7 @@ from tests.support.recorder import DEADLINE_S, Recorder, eventually, run
 from tfraft import GrpcServer, TcpServer, Unavailable, aconnect
 from tfraft.adapters.network import lookups
 from tfraft.adapters.network.grpc.admin_client import AdminClient
-from tfraft.adapters.network.grpc.server import connect, identify
+from tfraft.adapters.network.grpc.peer import connect, identify
 from tfraft.adapters.network.lookups import forget_names, look_up
 from tfraft.clusters.remote.cluster import RemoteCluster
 from tfraft.core.requests import ClientQuery

@@ -19,7 +19,7 @@ from tests.adapters.network.tcp_lab import (
 from tests.support.recorder import Recorder, vote
 from tests.support.systems import TAKES_SECONDS
 from tfraft.adapters.network import raft_pb2 as pb
-from tfraft.adapters.network.grpc.server import Identification, identify
+from tfraft.adapters.network.grpc.peer import identify
 from tfraft.adapters.network.tcp import sessions
 from tfraft.adapters.network.tcp.frames import (
     GREETING,
@@ -32,6 +32,7 @@ from tfraft.adapters.network.tcp.frames import (
 )
 from tfraft.adapters.network.tcp.requests import read_part, write_answer, write_request
 from tfraft.adapters.network.tcp.server import TcpServer, connect
+from tfraft.adapters.network.wire.identity import Identification
 from tfraft.adapters.network.wire.messages import encode
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest
 from tfraft.ports import PeerConnection

@@ -18,7 +18,7 @@ from tests.tools.dashboard.browser import Browser
 from tfraft import GrpcServer, MemoryCluster, Store, TcpServer, start_node
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.guard import Guard
-from tfraft.adapters.network.grpc.server import identify
+from tfraft.adapters.network.grpc.peer import identify
 from tfraft.adapters.network.tcp.server import connect, connector
 from tfraft.adapters.security.login import Login
 from tfraft.errors import NotLetIn

@@ -10,7 +10,7 @@ from typing import Any
 from tests.support.certificates import of_server
 from tests.support.recorder import run
 from tests.support.steady_uvloop import SteadyUvloop
-from tfraft.adapters.network import memory
+from tfraft.adapters.network import memory, outbox
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.adapters.network.grpc import server as grpc
@@ -60,7 +60,7 @@ class Memory(Network):
 
 
 class Grpc(Network):
-    max_waiting_messages = grpc.MAX_WAITING_MESSAGES
+    max_waiting_messages = outbox.MAX_WAITING_MESSAGES
 
     def server(self, address: str = "127.0.0.1:0") -> Server:
         host, _, port = address.rpartition(":")
@@ -76,7 +76,7 @@ class GrpcWithUvloop(Grpc):
 
 
 class Tcp(Network):
-    max_waiting_messages = tcp.MAX_WAITING_MESSAGES
+    max_waiting_messages = outbox.MAX_WAITING_MESSAGES
 
     def server(self, address: str = "127.0.0.1:0") -> Server:
         host, _, port = address.rpartition(":")

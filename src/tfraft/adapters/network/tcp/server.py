@@ -25,7 +25,6 @@ from tfraft.adapters.network.base_server import BaseServer
 from tfraft.adapters.network.connector import Connector
 from tfraft.adapters.network.grpc.admin import AdminServer
 from tfraft.adapters.network.listening import Listener, listen
-from tfraft.adapters.network.outbox import MAX_WAITING_BYTES, MAX_WAITING_MESSAGES
 from tfraft.adapters.network.reply_budget import ReplyBudget
 from tfraft.adapters.network.request_budget import RequestBudget
 from tfraft.adapters.network.tcp.announcements import Announcements
@@ -37,17 +36,6 @@ from tfraft.core.configuration import ServerId
 from tfraft.ports import Handler, PeerConnection
 from tfraft.support.system.closing import uninterruptible
 from tfraft.support.system.futures import settle
-
-# The limits of the outbox are exported for the contract tests of each network (tests/testing/contracts/networks.py).
-__all__ = [
-    "MAX_WAITING_BYTES",
-    "MAX_WAITING_MESSAGES",
-    "TcpConnector",
-    "TcpPeerConnection",
-    "TcpServer",
-    "connect",
-    "connector",
-]
 
 TcpConnector = Connector[TcpPeerConnection]
 
