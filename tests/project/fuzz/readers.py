@@ -24,6 +24,7 @@ from tfraft.core.base import Base, Snapshot
 from tfraft.core.configuration import Configuration
 from tfraft.core.effects import Save
 from tfraft.core.entry import Entries, Entry, EntryKind
+from tfraft.core.messages import PreVote, RequestVote, TimeoutNow
 from tfraft.errors import DataError, SettingError
 from tfraft.store import Store, codec
 from tfraft.support.record import record
@@ -155,8 +156,8 @@ READERS: Final = {
     "history of Jepsen": Reader(
         lambda data: jepsen.recording_in(data.decode(errors="replace")), (SettingError,), EVENTS
     ),
-    "RequestVote": of_grpc(pb.RequestVote(term=1, candidate_id="n1"), protobuf.read_request_vote),
-    "PreVote": of_grpc(pb.PreVote(term=1, candidate_id="n1"), protobuf.read_pre_vote),
+    "RequestVote": of_grpc(pb.RequestVote(term=1, candidate_id="n1"), partial(protobuf.read, RequestVote)),
+    "PreVote": of_grpc(pb.PreVote(term=1, candidate_id="n1"), partial(protobuf.read, PreVote)),
     "AppendEntries": of_grpc(
         pb.AppendEntries(term=3, leader_id="n1", entries=pack_entries(ENTRIES)), protobuf.read_append_entries
     ),
@@ -164,7 +165,7 @@ READERS: Final = {
         pb.InstallSnapshot(term=3, leader_id="n1", snapshot=protobuf.write_snapshot(SNAPSHOT), data=b"hello"),
         protobuf.read_install_snapshot,
     ),
-    "TimeoutNow": of_grpc(pb.TimeoutNow(term=3, leader_id="n1"), protobuf.read_timeout_now),
+    "TimeoutNow": of_grpc(pb.TimeoutNow(term=3, leader_id="n1"), partial(protobuf.read, TimeoutNow)),
     **of_requests(
         pb.AddServer(new_server="n1", address="h:1"),
         pb.ChangeServers(voters=[pb.Member(server_id="n1", address="h:1")]),

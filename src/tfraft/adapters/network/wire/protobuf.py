@@ -4,6 +4,7 @@ Fields are copied by name, so a new field of a record needs only a field of the 
 Messages that no server sends raise `MalformedMessage`, as in the binary format (see `messages.validate_message`).
 """
 
+from collections.abc import Callable
 from dataclasses import fields
 from typing import Any
 
@@ -18,43 +19,25 @@ from tfraft.core.messages import (
     InstallSnapshot,
     InstallSnapshotReply,
     Message,
-    PreVote,
-    PreVoteReply,
-    RequestVote,
-    RequestVoteReply,
-    TimeoutNow,
 )
 
 
-def read_request_vote(message: pb.RequestVote) -> RequestVote:
-    """Decode a RequestVote."""
-    return _read(RequestVote, message)
+def read[M: Message](record: type[M], message: object, **converted: object) -> M:
+    """A `record` with the fields of the protobuf `message`, except for those in `converted`."""
+    copied = {field.name: getattr(message, field.name) for field in fields(record) if field.name not in converted}
+    values: dict[str, Any] = copied | converted
+    return record(**values)
 
 
-def write_request_vote_reply(reply: RequestVoteReply) -> pb.RequestVoteReply:
-    """Encode a vote, granted or not."""
-    return pb.RequestVoteReply(**_values_of(reply))
-
-
-def read_pre_vote(message: pb.PreVote) -> PreVote:
-    """Decode a PreVote."""
-    return _read(PreVote, message)
-
-
-def write_pre_vote_reply(reply: PreVoteReply) -> pb.PreVoteReply:
-    """Encode the reply to a PreVote."""
-    return pb.PreVoteReply(**_values_of(reply))
+def write[P](kind: Callable[..., P], reply: Message) -> P:
+    """A protobuf message of this `kind` with the fields of `reply`."""
+    return kind(**{field.name: getattr(reply, field.name) for field in fields(reply)})
 
 
 def read_append_entries(message: pb.AppendEntries) -> AppendEntries:
     """Decode an AppendEntries. Raises `MalformedMessage`."""
     entries = unpack_entries(message.entries) if message.entries else NO_ENTRIES
-    return validate_message(_read(AppendEntries, message, entries=entries))
-
-
-def write_append_entries_reply(reply: AppendEntriesReply) -> pb.AppendEntriesReply:
-    """Encode a follower's reply."""
-    return pb.AppendEntriesReply(**_values_of(reply))
+    return validate_message(read(AppendEntries, message, entries=entries))
 
 
 def read_snapshot(message: pb.Snapshot) -> Snapshot:
@@ -79,28 +62,11 @@ def write_snapshot(snapshot: Snapshot) -> pb.Snapshot:
 
 def read_install_snapshot(message: pb.InstallSnapshot) -> InstallSnapshot:
     """Decode a piece of a snapshot. Raises `MalformedMessage`."""
-    return _read(InstallSnapshot, message, snapshot=read_snapshot(message.snapshot), size_bytes=len(message.data))
+    return read(InstallSnapshot, message, snapshot=read_snapshot(message.snapshot), size_bytes=len(message.data))
 
 
 def write_install_snapshot_reply(reply: InstallSnapshotReply | AppendEntriesReply) -> pb.InstallSnapshotResult:
     """Encode a follower's reply to a piece: the position it wants next, or that the snapshot is installed."""
     if isinstance(reply, AppendEntriesReply):
-        return pb.InstallSnapshotResult(installed=write_append_entries_reply(reply))
-    wanted = pb.InstallSnapshotReply(**_values_of(reply))
-    return pb.InstallSnapshotResult(wanted=wanted)
-
-
-def read_timeout_now(message: pb.TimeoutNow) -> TimeoutNow:
-    """Decode a TimeoutNow."""
-    return _read(TimeoutNow, message)
-
-
-def _read[M: Message](record: type[M], message: object, **converted: object) -> M:
-    """A `record` with the fields of the protobuf `message`, except for those in `converted`."""
-    copied = {field.name: getattr(message, field.name) for field in fields(record) if field.name not in converted}
-    values: dict[str, Any] = copied | converted
-    return record(**values)
-
-
-def _values_of(reply: Message) -> dict[str, Any]:
-    return {field.name: getattr(reply, field.name) for field in fields(reply)}
+        return pb.InstallSnapshotResult(installed=write(pb.AppendEntriesReply, reply))
+    return pb.InstallSnapshotResult(wanted=write(pb.InstallSnapshotReply, reply))
