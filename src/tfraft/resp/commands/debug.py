@@ -8,9 +8,9 @@ from typing import Final
 
 from tfraft.adapters.security.rank import Rank
 from tfraft.core.requests import ClientQuery
-from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.declaration import ClusterReply, ConnectionDeclarations, DelayedReply, Order
 from tfraft.resp.commands.read_mode import parse_seconds
+from tfraft.resp.commands.texts import verbatim
 from tfraft.resp.reply_queue import Then
 from tfraft.resp.state import ClientState
 from tfraft.store import codec, replies

@@ -7,6 +7,7 @@ from typing import Final
 from tfraft.adapters.security.rank import Rank
 from tfraft.resp.commands.declaration import ConnectionCommand, ConnectionDeclarations
 from tfraft.resp.commands.registry import CONNECTION_COMMANDS, find
+from tfraft.resp.commands.texts import text
 from tfraft.resp.state import ClientState
 from tfraft.resp.store_commands import check
 from tfraft.store import replies
@@ -88,16 +89,16 @@ def list_(client: ClientState, args: list[bytes]) -> bytes:
     for entry in _entries().values():
         documented += [entry, *entry.members]
     if not options:
-        return replies.array([_text(entry.name) for entry in documented])
+        return replies.array([text(entry.name) for entry in documented])
     if len(options) != 3 or options[0].upper() != b"FILTERBY":
         raise BadSyntax
     match options[1].upper():
         case b"PATTERN":
             glob = compile_glob(options[2].lower())
-            return replies.array([_text(entry.name) for entry in documented if glob.matches(entry.name.encode())])
+            return replies.array([text(entry.name) for entry in documented if glob.matches(entry.name.encode())])
         case b"ACLCAT":
             category = "@" + options[2].decode(errors="replace").lower()
-            return replies.array([_text(entry.name) for entry in documented if category in entry.categories])
+            return replies.array([text(entry.name) for entry in documented if category in entry.categories])
         case b"MODULE":
             return replies.array([])
         case _:
@@ -211,7 +212,7 @@ def _info(entry: CommandDocs) -> bytes:
     first, last, step = entry.keys
     return replies.array(
         [
-            _text(entry.name),
+            text(entry.name),
             replies.integer(entry.arity),
             _set(entry.flags),
             replies.integer(first),
@@ -226,19 +227,15 @@ def _info(entry: CommandDocs) -> bytes:
 
 
 def _docs(entry: CommandDocs) -> bytes:
-    fields = [("summary", _text(entry.summary)), ("since", _text("1.0.0")), ("group", _text(entry.group))]
+    fields = [("summary", text(entry.summary)), ("since", text("1.0.0")), ("group", text(entry.group))]
     words_in_name = 2 if "|" in entry.name else 1
     words = entry.usage.replace("…", "...").split()[words_in_name:]
     if words:
-        described = [_map([("name", _text(word)), ("type", _text("string"))]) for word in words]
+        described = [_map([("name", text(word)), ("type", text("string"))]) for word in words]
         fields.append(("arguments", replies.array(described)))
     if entry.members:
         fields.append(("subcommands", _map([(member.name, _docs(member)) for member in entry.members])))
     return _map(fields)
-
-
-def _text(text: str) -> bytes:
-    return replies.bulk(text.encode())
 
 
 def _set(words: Sequence[str]) -> bytes:
@@ -246,4 +243,4 @@ def _set(words: Sequence[str]) -> bytes:
 
 
 def _map(fields: list[tuple[str, bytes]]) -> bytes:
-    return b"%%%d\r\n%b" % (len(fields), b"".join(_text(name) + value for name, value in fields))
+    return b"%%%d\r\n%b" % (len(fields), b"".join(text(name) + value for name, value in fields))

@@ -9,8 +9,8 @@ from typing import Final
 
 from tfraft.adapters.security.rank import Rank
 from tfraft.node.reporting.counters import BOUNDS_S, Histogram
-from tfraft.resp.commands.clients import verbatim
 from tfraft.resp.commands.declaration import ConnectionDeclarations
+from tfraft.resp.commands.texts import verbatim
 from tfraft.resp.state import ClientState
 from tfraft.resp.statistics import Statistics
 from tfraft.store import replies

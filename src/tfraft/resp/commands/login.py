@@ -7,6 +7,7 @@ from tfraft.adapters.security.login import Login
 from tfraft.adapters.security.rank import Rank
 from tfraft.resp.authentication import DEFAULT_USER, WRONG_PASSWORD
 from tfraft.resp.commands.declaration import ConnectionDeclarations
+from tfraft.resp.commands.texts import text
 from tfraft.resp.state import ClientState, ServerState
 from tfraft.store import replies
 from tfraft.store.failures import BadSyntax, CommandFailed
@@ -88,12 +89,12 @@ def hello(client: ClientState, args: list[bytes]) -> bytes:
         client.name = name
     client.in_resp2 = protocol == 2
     fields = {
-        b"server": _word("redis"),
-        b"version": _word(REDIS_VERSION),
+        b"server": text("redis"),
+        b"version": text(REDIS_VERSION),
         b"proto": replies.integer(protocol),
         b"id": replies.integer(client.connection_id),
-        b"mode": _word("standalone"),
-        b"role": _word("master"),
+        b"mode": text("standalone"),
+        b"role": text("master"),
         b"modules": replies.array([]),
     }
     return replies.named_map(fields)
@@ -117,9 +118,9 @@ def _name_in(words: list[bytes]) -> bytes | None:
     return name
 
 
-def check_name(text: bytes, what: bytes = b"Client names") -> None:
-    """Raise CommandFailed unless `text` is printable and has no spaces, so that CLIENT LIST can be parsed."""
-    if not all(ord("!") <= byte <= ord("~") for byte in text):
+def check_name(name: bytes, what: bytes = b"Client names") -> None:
+    """Raise CommandFailed unless `name` is printable and has no spaces, so that CLIENT LIST can be parsed."""
+    if not all(ord("!") <= byte <= ord("~") for byte in name):
         raise CommandFailed(b"ERR %b cannot contain spaces, newlines or special characters." % what)
 
 
@@ -152,10 +153,6 @@ def _log_in(client: ClientState, login: Login) -> None:
 
 def _login(name: bytes, password: bytes) -> Login:
     return Login(name.decode(errors="backslashreplace"), password)
-
-
-def _word(text: str) -> bytes:
-    return replies.bulk(text.encode())
 
 
 @command("ACL WHOAMI", arity=2, flags="noscript loading stale", rank=Rank.READ, group="server", categories="")
