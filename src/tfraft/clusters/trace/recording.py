@@ -10,7 +10,6 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from io import FileIO
 from pathlib import Path
-from types import TracebackType
 from typing import Self
 
 from tfraft.clusters.cluster import Member, NodeState
@@ -43,9 +42,7 @@ class Recording:
             raise
         return self
 
-    async def __aexit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
-    ) -> None:
+    async def __aexit__(self, *error: object) -> None:
         await self.__finish_writing()
 
     @uninterruptible
