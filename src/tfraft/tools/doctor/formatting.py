@@ -1,8 +1,12 @@
 """Formats servers, durations and sizes for messages."""
 
 from collections.abc import Collection, Iterable
+from typing import Final
 
 from tfraft.core.configuration import ServerId
+
+_MAX_SHOWN: Final = 999.5
+"""With three digits, this and any larger number would be written like 1e+03."""
 
 
 def join_names(servers: Iterable[ServerId]) -> str:
@@ -18,7 +22,7 @@ def with_verb(servers: Collection[ServerId], singular: str, plural: str) -> str:
 
 def duration(seconds: float) -> str:
     """A duration with a suitable unit: 400 ms, 2.5 s, 3 h, 12 days."""
-    if seconds < 1:
+    if seconds < _MAX_SHOWN / 1000:
         return f"{seconds * 1000:.3g} ms"
     if seconds < 300:
         return f"{seconds:.3g} s"
@@ -30,7 +34,7 @@ def duration(seconds: float) -> str:
 def size(count: float) -> str:
     """A number of bytes with a suitable unit: 512 MiB."""
     for unit in ("bytes", "KiB", "MiB", "GiB"):
-        if count < 1024:
+        if count < _MAX_SHOWN:
             return f"{count:.3g} {unit}"
         count /= 1024
     return f"{count:.3g} TiB"
