@@ -13,7 +13,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from tfraft.resp.gateway.gateway import Gateway
+from tfraft.resp.gateway.gateway import NodeGateway
 from tfraft.resp.pubsub import Subscribers, SubscriptionKind
 from tfraft.store import codec
 from tfraft.store.state.changes import ChangeRecords
@@ -52,7 +52,7 @@ def normal_classes(text: str) -> str | None:
 class KeyspaceNotifier:
     """Publishes the events of a server to `subscribers`. `setting` applies until CONFIG SET stores other classes."""
 
-    def __init__(self, gateway: Gateway, subscribers: Subscribers, setting: str) -> None:
+    def __init__(self, gateway: NodeGateway, subscribers: Subscribers, setting: str) -> None:
         self._gateway = gateway
         self._store = gateway.store
         self._subscribers = subscribers

@@ -26,7 +26,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from tfraft.core.requests import Answer, AnswerStatus
-from tfraft.resp.gateway.gateway import Gateway
+from tfraft.resp.gateway.gateway import NodeGateway
 from tfraft.store import codec
 from tfraft.store.commands.waiting import DELIVERED, RETURN
 
@@ -54,7 +54,7 @@ class _SentReport:
 class TicketReports:
     """Sends the internal commands that end tickets, for many tickets at once, and again until they are executed."""
 
-    def __init__(self, gateway: Gateway, loop: asyncio.AbstractEventLoop) -> None:
+    def __init__(self, gateway: NodeGateway, loop: asyncio.AbstractEventLoop) -> None:
         self._gateway = gateway
         self._loop = loop
         self._unsent: dict[bytes, list[bytes]] = {}

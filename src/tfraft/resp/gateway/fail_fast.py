@@ -7,43 +7,26 @@ client should try another server.
 
 import asyncio
 from collections.abc import Callable
-from typing import Protocol
 
 from tfraft.core.requests import Answer, AnswerStatus, Caller, ClientCall, ClientQuery, Consistency
 from tfraft.ports import OnAnswer
+from tfraft.resp.gateway.gateway import NodeGateway
 from tfraft.resp.gateway.leader_contact import LeaderContact
 
-
-class ClientGateway(Protocol):
-    """The part of `Gateway` that executes the commands of a client."""
-
-    def request(self, request: ClientCall, on_answer: OnAnswer, is_followed: Callable[[], bool] | None = None) -> None:
-        """See `Gateway`."""
-
-    def write(
-        self,
-        commands: list[bytes],
-        on_answer: OnAnswer,
-        values: int = 0,
-        caller: Caller | None = None,
-        is_read: bool = False,
-    ) -> None:
-        """See `Gateway`."""
-
-    def read(self, query: bytes, on_answer: OnAnswer, caller: Caller | None = None) -> None:
-        """See `Gateway`."""
+type ClientGateway = NodeGateway | FailFastGateway
+"""Executes the commands of a client."""
 
 
 class FailFastGateway:
     """Passes requests to `gateway`, but refuses those that need the leader while the node is cut off."""
 
-    def __init__(self, gateway: ClientGateway, contact: LeaderContact, loop: asyncio.AbstractEventLoop) -> None:
+    def __init__(self, gateway: NodeGateway, contact: LeaderContact, loop: asyncio.AbstractEventLoop) -> None:
         self._gateway = gateway
         self._contact = contact
         self._loop = loop
 
     def request(self, request: ClientCall, on_answer: OnAnswer, is_followed: Callable[[], bool] | None = None) -> None:
-        """See `Gateway`."""
+        """See `NodeGateway.request`."""
         is_stale_read = isinstance(request, ClientQuery) and request.consistency is Consistency.STALE
         if self._is_cut_off() and not is_stale_read:
             self._refuse(on_answer)
@@ -58,14 +41,14 @@ class FailFastGateway:
         caller: Caller | None = None,
         is_read: bool = False,
     ) -> None:
-        """See `Gateway`."""
+        """See `WriteBatcher.write`."""
         if self._is_cut_off():
             self._refuse(on_answer)
         else:
             self._gateway.write(commands, on_answer, values, caller, is_read)
 
     def read(self, query: bytes, on_answer: OnAnswer, caller: Caller | None = None) -> None:
-        """See `Gateway`."""
+        """See `ReadBatcher.read`."""
         if self._is_cut_off():
             self._refuse(on_answer)
         else:

@@ -3,13 +3,13 @@
 from tfraft.core.configuration import Configuration
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.resp.gateway.causes import NO_MANUAL_LEADER, cut_off
-from tfraft.resp.gateway.gateway import Gateway, leader_wait_s
+from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
 
 
 class LeaderContact:
     """Measures how long the node of `gateway` has had no leader. Call `is_cut_off` regularly."""
 
-    def __init__(self, gateway: Gateway) -> None:
+    def __init__(self, gateway: NodeGateway) -> None:
         self._gateway = gateway
         self._lost_at_s: float | None = None
 
