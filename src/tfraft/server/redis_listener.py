@@ -1,5 +1,6 @@
 """Adds a port for Redis clients to the server of a node. Both ports open and close together."""
 
+from dataclasses import replace
 from typing import Final
 
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
@@ -33,15 +34,13 @@ class RedisPort:
 
     `ask` looks up the Redis address of another node, for CLUSTER and SENTINEL. `guard` authenticates clients.
     `advertised` is how this server describes itself. The memory `budget` for large requests is shared with the port for
-    servers. The port stands still while `freeze` is on. `RespLimits` describes the other fields."""
+    servers. The port stands still while `freeze` is on."""
 
     listen: str
     ask: GetAddress
     guard: Guard = NO_GUARD
     advertised: Advertised = Advertised()
-    at_most_once_keys: tuple[str, ...] = ()
-    notify_keyspace_events: str = ""
-    disconnect_on_outage: bool = False
+    limits: RespLimits = RespLimits()
     budget: RequestBudget | None = None
     freeze: Freeze | None = None
 
@@ -60,12 +59,7 @@ class RedisListener:
         self._connect = connect
         self._config = config
         self._durable = durable
-        self._limits = RespLimits(
-            max_clients=within_file_limit(RespLimits().max_clients, divisor=2),
-            at_most_once_keys=port.at_most_once_keys,
-            notify_keyspace_events=port.notify_keyspace_events,
-            disconnect_on_outage=port.disconnect_on_outage,
-        )
+        self._limits = replace(port.limits, max_clients=within_file_limit(port.limits.max_clients, divisor=2))
         self._redis_and_gateway: tuple[RespServer, NodeGateway] | None = None
 
     @property
