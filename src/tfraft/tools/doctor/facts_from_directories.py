@@ -18,17 +18,14 @@ def read_stored_servers(data_dir: Path) -> list[StoredServer]:
 def _stored(data_dir: Path, log: StoredLog) -> StoredServer:
     problems: tuple[str, ...] = ()
     remarks: tuple[str, ...] = ()
-    in_use = False
     if not log.removed:
         try:
             finding = verify(log)
             problems = finding.problems
             remarks = finding.remarks
         except DataLocked:
-            in_use = True
+            pass  # The log of a running server cannot be checked.
         except DataError as error:
             problems = (str(error),)
     free_bytes = disk_usage(data_dir).free
-    return StoredServer(
-        str(data_dir), log.server_id, log.cluster_id, free_bytes, in_use, problems, remarks, log.removed
-    )
+    return StoredServer(str(data_dir), log.server_id, log.cluster_id, free_bytes, problems, remarks, log.removed)

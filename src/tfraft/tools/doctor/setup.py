@@ -71,8 +71,7 @@ def closed_redis_port(facts: Facts) -> Iterator[Diagnosis]:
         if server not in explained:
             address = facts.cluster.statuses[server].redis_address
             problem = wrong_address(address, "Nothing accepts a connection there, unlike at the other servers.")
-            what = f"{server} {problem.summary}."
-            yield Diagnosis(problem.kind, Severity.WARNING, what, problem.why, problem.remedy, (server,))
+            yield _diagnosis(problem, (server,))
 
 
 def expiring_certificates(facts: Facts) -> Iterator[Diagnosis]:
