@@ -27,8 +27,8 @@ def read_secret(path: Path) -> bytes:
         if not stat.S_ISREG(status.st_mode):  # Do not suggest a chmod of a device such as /dev/null.
             raise SettingError(f"{path} is not safe for a secret: other users than its owner can access it")
         raise SettingError(
-            f"{path} contains a secret, but other users than its owner can access it   "
-            f"({command_line(['chmod', '600', str(path)])})"
+            f"{path} contains a secret, but other users than its owner can access it",
+            remedy=command_line(["chmod", "600", str(path)]),
         )
     if len(text) > MAX_BYTES:
         raise SettingError(f"{path} does not contain a secret: it has more than {MAX_BYTES:,} bytes")

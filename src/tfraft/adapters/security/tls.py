@@ -251,8 +251,8 @@ class Tls:
         if self._names and not self.domain and not trusts_only_own_authorities(client):
             raise SettingError(
                 f"{self._authority} has an authority that tf-raft cert did not make, so other programs with its "
-                "certificates could act as servers: set tls_domain and users, and restart   "
-                "(docs/reference/access.md#adopt-a-domain)"
+                "certificates could act as servers: set tls_domain and users, and restart",
+                remedy="docs/reference/access.md#adopt-a-domain",
             )
         server = {required: self._server_context(required, _HTTP2) for required in (True, False)}
         http_server = self._server_context(False, _HTTP1)
