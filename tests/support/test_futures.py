@@ -1,4 +1,4 @@
-"""Several tasks wait for one future."""
+"""Waiting for futures."""
 
 import asyncio
 import gc
@@ -6,7 +6,7 @@ import gc
 import pytest
 
 from tests.support.recorder import run
-from tfraft.support.system.futures import result_of_shared
+from tfraft.support.system.futures import result_of_shared, wait_at_most
 
 
 def test_error_after_the_caller_has_gone_is_not_logged():
@@ -21,3 +21,15 @@ def test_error_after_the_caller_has_gone_is_not_logged():
         gc.collect()
 
     run(main())  # It fails if the loop logs anything.
+
+
+def test_limited_wait_cancels_what_is_late_and_passes_on_other_errors():
+    async def main():
+        late, failed = asyncio.Future(), asyncio.Future()
+        await wait_at_most(0, late)
+        assert late.cancelled()
+        failed.set_exception(KeyError())
+        with pytest.raises(KeyError):
+            await wait_at_most(None, failed)
+
+    run(main())

@@ -16,7 +16,6 @@ request reaches the new cluster by accident.
 import asyncio
 import logging
 from collections.abc import Sequence
-from contextlib import suppress
 from typing import Final
 
 from tfraft.adapters.network.absence import assembled_node_error
@@ -44,6 +43,7 @@ from tfraft.core.requests import AnswerStatus, ClientQuery
 from tfraft.errors import NOT_JOINED, Cause, NotLetIn, SettingError, Unavailable
 from tfraft.support.backoff import Backoff
 from tfraft.support.system.closing import uninterruptible
+from tfraft.support.system.futures import wait_at_most
 
 logger = logging.getLogger(__name__)
 logger.addFilter(handle_outside_the_loop)
@@ -229,9 +229,7 @@ class ClusterConnection:
 
     async def _pause(self, seconds: float) -> None:
         self._wake.clear()
-        with suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await self._wake.wait()
+        await wait_at_most(seconds, self._wake.wait())
 
     def _on_slow(self, server: FollowedServer) -> bool:
         """Wake the tasks that poll for announcements. Returns whether requests may be moved away from `server`."""

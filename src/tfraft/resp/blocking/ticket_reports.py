@@ -20,7 +20,7 @@ command, the original report still follows that command.
 
 import asyncio
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from typing import Final, NamedTuple
@@ -29,6 +29,7 @@ from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.resp.gateway.gateway import NodeGateway
 from tfraft.store import codec
 from tfraft.store.commands.waiting import DELIVERED, RETURN
+from tfraft.support.system.futures import wait_at_most
 
 CONFIRM_S: Final = 0.01
 """Confirmations are collected for this long."""
@@ -153,9 +154,7 @@ class TicketReports:
         """Wait at most `timeout_s` seconds until all reports that were sent are answered."""
         if self.unanswered:
             self._all_answered = asyncio.get_running_loop().create_future()
-            with suppress(TimeoutError):
-                async with asyncio.timeout(timeout_s):
-                    await self._all_answered
+            await wait_at_most(timeout_s, self._all_answered)
 
     def _add(self, command_name: bytes, tickets: list[bytes], delay_s: float) -> None:
         self.open.update(tickets)

@@ -1,6 +1,8 @@
 """Helpers for futures that callbacks complete, that several tasks share, or that have to end."""
 
 import asyncio
+from collections.abc import Awaitable
+from contextlib import suppress
 from typing import Any
 
 
@@ -18,6 +20,13 @@ async def result_of_shared[T](future: asyncio.Future[T]) -> T:
         future.add_done_callback(lambda done: done.cancelled() or done.exception())
         await asyncio.wait([future])
     return future.result()
+
+
+async def wait_at_most(timeout_s: float | None, awaitable: Awaitable[object]) -> None:
+    """Wait for `awaitable`, but cancel it after `timeout_s`, which is not an error. None means no limit."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(timeout_s):
+            await awaitable
 
 
 async def cancel_and_wait(*tasks: asyncio.Task[Any] | None) -> None:

@@ -13,7 +13,6 @@ use gRPC can form one cluster, and operators can reach every node over gRPC.
 """
 
 import asyncio
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Final, cast
@@ -35,7 +34,7 @@ from tfraft.adapters.network.wire.identity import Claim
 from tfraft.core.configuration import ServerId
 from tfraft.ports import Handler, PeerConnection
 from tfraft.support.system.closing import uninterruptible
-from tfraft.support.system.futures import settle
+from tfraft.support.system.futures import settle, wait_at_most
 
 TcpConnector = Connector[TcpPeerConnection]
 
@@ -144,9 +143,7 @@ class TcpServer(BaseServer):
         for connection in self._connections:
             connection.close()
         await grpc.stop()
-        with suppress(TimeoutError):
-            async with asyncio.timeout(_GRACE_S):
-                await self._wait_closed()
+        await wait_at_most(_GRACE_S, self._wait_closed())
         for connection in self._connections:
             connection.abort()
         await self._wait_closed()
