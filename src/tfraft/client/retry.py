@@ -129,10 +129,6 @@ class RequestOutcome:
         earlier = self.maybe_executed or self.answer.status is AnswerStatus.TIMEOUT
         return RequestOutcome(answer, maybe_executed or earlier)
 
-    def result_of_read(self) -> Result:
-        """The result of a read."""
-        return result_of_read(self.answer)
-
 
 def own_answers(request: NodeRequest, answer: Answer) -> Sequence[Answer]:
     """One answer for each request in the batch `request`, or `[answer]` if it is not a batch.
