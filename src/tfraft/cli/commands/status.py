@@ -63,11 +63,7 @@ async def _show(cluster: RemoteMembers, limit_s: float, can_lose: int | None, *,
         with command_output(as_json=as_json) as output:
             try:
                 found = await asyncio.wait_for(show_status(cluster, output), limit_s)
-                if can_lose is None:
-                    code = ExitCode.UNHEALTHY if ambiguity else _exit_code_of_status(found)
-                else:
-                    passes = health.serves_and_can_lose(health.quorum_in(found), can_lose)
-                    code = ExitCode.OK if passes else ExitCode.UNHEALTHY
+                code = ExitCode.UNHEALTHY if ambiguity else _exit_code_of_status(found, can_lose)
             except TimeoutError:
                 output.fail(Failure(FailureOutcome.REFUSED, f"no answer in {limit_s:g} s; nothing was changed"))
                 code = ExitCode.COMMAND_FAILED
@@ -77,8 +73,11 @@ async def _show(cluster: RemoteMembers, limit_s: float, can_lose: int | None, *,
         await cluster.survey.close()
 
 
-def _exit_code_of_status(cluster_health: health.ClusterHealth) -> ExitCode:
+def _exit_code_of_status(cluster_health: health.ClusterHealth, can_lose: int | None) -> ExitCode:
     """The exit code of `tf-raft status`. A deploy script should stop at DATA_REFUSED, and wait at other failures."""
+    if can_lose is not None:
+        passes = health.serves_and_can_lose(health.quorum_in(cluster_health), can_lose)
+        return ExitCode.OK if passes else ExitCode.UNHEALTHY
     problems = cluster_health.object_problems
     if not all(problem.is_temporary for problem in problems):
         return ExitCode.DATA_REFUSED
