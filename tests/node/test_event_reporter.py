@@ -23,7 +23,7 @@ def test_an_election_is_reported_from_the_timeout_to_the_no_op() -> None:
         Event(NOW_S, "a", EventKind.STARTED, 0, "a started with 0 entries"),
         Event(NOW_S, "a", EventKind.CANDIDATE, 0, asks, "§9.6"),
         Event(NOW_S, "a", EventKind.CANDIDATE, 1, "a → candidate of term 1", "§3.4"),
-        Event(NOW_S, "a", EventKind.LEADER, 1, leads, "§3.6.2 / §6.4"),
+        Event(NOW_S, "a", EventKind.LEADER, 1, leads, "§3.6.2 / §6.4", votes=("a", "b")),
     ]
 
 

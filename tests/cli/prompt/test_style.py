@@ -124,23 +124,15 @@ def test_start_and_exit_show_whether_data_is_stored() -> None:
     assert banner.farewell(kept, 1, 0.0414) == "1 node stopped in 41 ms. Data is stored in ./demo. Bye."
 
 
-@pytest.mark.parametrize(
-    ("text", "told"),
-    [
-        (
-            "n2 leader of term 1 (votes n1 n2), appends a no-op",
-            "n1 n2 started · n2 became leader of term 1 after 212 ms (votes n1 n2)",
-        ),
-        ("n2 leads", "n1 n2 started · n2 became leader of term 1 after 212 ms"),
-    ],
-)
-def test_the_first_lines_show_the_election(text: str, told: str) -> None:
-    leader = Event(1000.212, "n2", EventKind.LEADER, 1, text)
+@pytest.mark.parametrize(("votes", "ending"), [(("n1", "n2"), " (votes n1 n2)"), ((), "")])
+def test_the_first_lines_show_the_election(votes, ending):
+    leader = Event(1000.212, "n2", EventKind.LEADER, 1, "n2 leads", votes=votes)
+    told = "n1 n2 started · n2 became leader of term 1 after 212 ms" + ending
     assert banner.who_leads(members("", ""), leader, 1000.0) == told
 
 
 def test_the_first_lines_of_a_large_cluster_fit_80_columns():
-    leader = Event(1000.869, "n3", EventKind.LEADER, 1, "n3 leader of term 1 (votes n1 n2 n3), appends a no-op")
+    leader = Event(1000.869, "n3", EventKind.LEADER, 1, "n3 leads", votes=("n1", "n2", "n3"))
     assert banner.who_leads(members("", "", "", "", ""), leader, 1000.0).splitlines() == [
         "n1 n2 n3 n4 n5 started",
         "n3 became leader of term 1 after 869 ms (votes n1 n2 n3)",

@@ -40,6 +40,9 @@ from tfraft.store.envelope import CommandEnvelope, Registration
 from tfraft.store.transactions import split_commands
 from tfraft.support.record import record
 
+ASK_START = "tf-raft start says what to do"
+"""The advice for a damaged log of a local cluster."""
+
 
 @record
 class StoredLog:
@@ -181,7 +184,8 @@ def _verify_json(log: StoredLog) -> LogFinding:
         try:
             saved = decode_document(text, str(log.path), STORE_CODEC).saved
         except CorruptState as error:
-            return LogFinding(log.server_id, problems=(str(error),))
+            # Only a local cluster has its logs in JSON.
+            return LogFinding(log.server_id, problems=(f"{error.without_link}: {ASK_START}",))
         return _finding_of_json(log, saved)
 
 

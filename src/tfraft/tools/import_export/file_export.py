@@ -76,7 +76,9 @@ def _creating(place: LocalFile) -> Iterator[BackupSink]:
             sink.abort()
             raise
     except StorageFailed as error:
-        raise MoveFailed(str(error).replace("the backup", "the export", 1)) from error
+        raise MoveFailed(
+            f"the export could not be written to {error.detail}" if error.detail else str(error)
+        ) from error
 
 
 def _write_commands(

@@ -19,7 +19,7 @@ from tfraft.cli.output.results import print_result
 from tfraft.cli.signals import exit_once, handling_signals
 from tfraft.learn.course.check_process import check_apart
 from tfraft.learn.course.debugger.requests import CheckScene, SceneResult
-from tfraft.learn.course.debugger.targets import DebugTarget
+from tfraft.learn.course.debugger.targets import DebugTarget, is_random_cluster, name_of
 from tfraft.learn.course.final.command import CommandProgram
 from tfraft.learn.course.final.search.plan import MAY_HAVE_MOVED, is_run_of_the_search
 from tfraft.learn.course.final.verdict import check_node
@@ -195,7 +195,7 @@ def show_result(
         parts.append([f"Step by step: tf-raft replay {quoted(options.trace)}"])
     if failure is not None and isinstance(step, FinalStep) and not report.cannot_run:
         arguments = ["--snapshots"] if options.snapshots else []
-        is_random = failure.title.startswith("random")
+        is_random = is_random_cluster(name_of(failure.title))
         # A teacher's grading script may show the JSON output to students, who must not learn the secret.
         if is_random and options.secret and not options.as_json:
             arguments += ["--secret", options.secret]

@@ -17,6 +17,11 @@ def name_of(title: str) -> str:
     return "-".join(re.findall(r"[a-z0-9]+", title.lower()))
 
 
+def is_random_cluster(name: str) -> bool:
+    """Whether this name for `--scene` is that of a random cluster."""
+    return _RANDOM.fullmatch(name) is not None
+
+
 @prepare_decoding
 @record
 class DebugTarget:
