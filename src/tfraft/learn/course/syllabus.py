@@ -51,8 +51,8 @@ one run. Parts are counted in calls, because the page repeats a check to find th
 def step_named(name: str, snapshots: bool = False) -> AnyStep:
     """The step of this name. Raises SettingError if there is none."""
     if name.lower() not in SYLLABUS:
-        example = f"   (tf-raft learn check STEP {quoted(name)})" if Path(name).suffix else ""
-        raise SettingError(f"there is no step {name!r}; the steps are {', '.join(SYLLABUS)}{example}")
+        example = f"tf-raft learn check STEP {quoted(name)}" if Path(name).suffix else ""
+        raise SettingError(f"there is no step {name!r}; the steps are {', '.join(SYLLABUS)}", remedy=example)
     step = SYLLABUS[name.lower()]
     return NODE_WITH_SNAPSHOTS if snapshots and step is NODE else step
 

@@ -36,7 +36,9 @@ def read_history(
         if not text.strip():
             raise SettingError("the file is empty, but a history needs a header")
         if _ARRAY.match(text):
-            raise SettingError("the file is a single array, but a history needs one object per line   (jq -c '.[]')")
+            raise SettingError(
+                "the file is a single array, but a history needs one object per line", remedy="jq -c '.[]'"
+            )
         if not _JSON.match(text):
             return jepsen.recording_in(text, kind, initial, has_keys)
         if initial is not None:

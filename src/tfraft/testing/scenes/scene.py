@@ -37,7 +37,7 @@ def verb_named(word: str) -> Verb:
         return VERBS[name]
     similar = _FOR_WORDS_OF_THE_PROMPT.get(name) or " or ".join(get_close_matches(name, VERBS, n=2))
     question = f" Did you mean {similar}?" if similar else ""
-    raise SettingError(f"{word[:40]!r} is no verb of a scene.{question}   (tf-raft scene --verbs)")
+    raise SettingError(f"{word[:40]!r} is no verb of a scene.{question}", remedy="tf-raft scene --verbs")
 
 
 class Scene:
@@ -56,7 +56,7 @@ class Scene:
         if self.arena is None and is_beginning:
             self._begin(verb, arguments)
         elif self.arena is None:
-            raise SettingError(f"the servers must start before {name}   (cluster a b c)")
+            raise SettingError(f"the servers must start before {name}", remedy="cluster a b c")
         elif is_beginning:
             raise SettingError(f"{name} is too late: the servers have started")
         else:

@@ -23,22 +23,22 @@ def run_on_dask(scheduler: str, seeds: Iterable[int], run: Callable[[int], SeedR
         from distributed import Client
     except ImportError as error:
         raise SettingError(
-            f"--dask needs packages that are not installed: pip install distributed   ({error})"
+            "--dask needs packages that are not installed: pip install distributed", remedy=str(error)
         ) from None
     try:
         client = Client(scheduler, timeout=CONNECT_TIMEOUT_S, set_as_default=False)
     except ValueError as error:
         raise SettingError(
-            f"--dask needs an address such as tcp://scheduler:8786, not {scheduler}   ({error})"
+            f"--dask needs an address such as tcp://scheduler:8786, not {scheduler}", remedy=str(error)
         ) from None
     except OSError:
-        raise Unavailable(f"no Dask scheduler answers at {scheduler}   (dask scheduler)") from None
+        raise Unavailable(f"no Dask scheduler answers at {scheduler}", remedy="dask scheduler") from None
     with client:
         try:
             client.wait_for_workers(1, timeout=CONNECT_TIMEOUT_S)
         except TimeoutError:
             options = "--nworkers -1 --nthreads 1"
-            raise Unavailable(f"{scheduler} has no workers   (dask worker {scheduler} {options})") from None
+            raise Unavailable(f"{scheduler} has no workers", remedy=f"dask worker {scheduler} {options}") from None
         try:
             with client.get_executor() as workers:
                 yield from run_on(workers, lambda: sum(client.nthreads().values()), seeds, run)

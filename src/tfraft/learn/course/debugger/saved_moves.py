@@ -48,7 +48,7 @@ def read_moves(path: Path) -> MovesFile:
         return msgspec.json.decode(text, type=MovesFile)
     except msgspec.DecodeError as error:
         problem = "is cut off" if "truncated" in str(error) else f"is damaged, or from another release: {error}"
-        raise SettingError(f"{path} {problem}   (save the moves again)") from None
+        raise SettingError(f"{path} {problem}", remedy="save the moves again") from None
 
 
 def make_first(timeline: RunTimeline, move: OwnMove) -> SavedMove:

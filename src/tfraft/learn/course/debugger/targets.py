@@ -61,4 +61,4 @@ class DebugTarget:
         if len(found) > 3:
             names += ", …"
         problem = f"{text!r} fits several scenes: {names}" if found else f"there is no scene {text!r}"
-        raise SettingError(f"{problem}   (tf-raft learn check node --scene list)")
+        raise SettingError(problem, remedy="tf-raft learn check node --scene list")

@@ -118,7 +118,7 @@ def words_of(command: str) -> list[str]:
     except ValueError as error:
         raise SettingError(f"the command {command!r} cannot be split into words: {error}") from None
     if not words:
-        raise SettingError('the command is empty   (--command "node node.js")')
+        raise SettingError("the command is empty", remedy='--command "node node.js"')
     return words
 
 

@@ -332,6 +332,7 @@ def _repeats_earlier_refusals(commands: Sequence[QueuedResult[Any]], earlier_out
 
 
 def _is_late(result: object) -> bool:
+    """This reads the message on purpose: an error is excused only for the reason that the user is told."""
     return isinstance(result, Overloaded) and TOO_LATE_TO_BEGIN in str(result)
 
 
