@@ -8,6 +8,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.messages import AppendEntries, AppendEntriesReply, Message, RequestVote, RequestVoteReply
 from tfraft.node.busy import still_arriving
 from tfraft.ports import OnReply
+from tfraft.testing.simulator.bare_world import recode
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.machine.network import (
     CALL_TIMEOUT_S,
@@ -18,7 +19,6 @@ from tfraft.testing.simulator.machine.network import (
 )
 from tfraft.testing.simulator.random_streams import RandomStreams
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.world import recode
 
 VOTE = RequestVote(1, "a", 0, 0, "a")
 GRANTED = RequestVoteReply(1, "b", True)

@@ -292,7 +292,7 @@ class ScriptedCluster:
         self._senders += 1
         name = f"c{self._senders}"
         self.world.streams.fix("delay", name, 0.0)
-        sender = self.world.sender(name, MAX_WAIT_S)
+        sender = RequestSender(self.world, name, MAX_WAIT_S)
         sender.loss = 0.0
         return sender
 

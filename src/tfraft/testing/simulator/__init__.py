@@ -2,6 +2,7 @@
 
     world, recovery, seeds, campaign
                         one simulated world, the final phase of its run, one seed, many seeds
+    bare_world          the part of a world that its clients and faults share
     dask_workers        runs a campaign on several machines
     plan, mix           the parameters of a run, derived from the seed: the basic ones, and further features
     random_streams      the random numbers
@@ -21,7 +22,7 @@
                         the state machine that each host runs, which compares its outcomes with those of the others
     write_ledger, message_ledger
                         compare the log with the replies to clients, and with the messages that scripts publish
-    turn_observer, coverage, trace
+    turn_observer, coverage, trace, active_faults
                         which rare states were reached, and a record of all events
     shrink, replays     reduces a failing run, and stores it
     crash_points        a separate test, which crashes the real log at each of its disk operations

@@ -1,13 +1,13 @@
 """Clients that send one request after another. Some follow leader hints, others stay with their node."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Final
 
 from tfraft.core.configuration import ServerId
+from tfraft.testing.simulator.bare_world import BareWorld
 from tfraft.testing.simulator.clients.operations import ClientOperation
 from tfraft.testing.simulator.clients.request_sender import AttemptOutcome, RequestSender
-from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.random_streams import Draw, RandomStreams, exponential, pick
+from tfraft.testing.simulator.random_streams import Draw, exponential, pick
 
 STICKY_PROBABILITY: Final = 0.4
 """The probability that a client stays with its node. Such clients reach deposed leaders that have not stepped down."""
@@ -18,43 +18,31 @@ RETRY_PAUSE_S: Final = 0.08
 
 
 class SimulatedClient:
-    """Sends random requests from the start of the run until `stop`.
+    """Sends random requests from the start of the run until `stop`."""
 
-    `servers` returns the servers that the client knows at the moment."""
-
-    def __init__(
-        self,
-        sender: RequestSender,
-        loop: VirtualLoop,
-        streams: RandomStreams,
-        servers: Callable[[], Sequence[ServerId]],
-        think_time_s: float,
-        new_operation: Callable[[Draw, bytes], ClientOperation],
-    ) -> None:
+    def __init__(self, world: BareWorld, name: str, new_operation: Callable[[Draw, bytes], ClientOperation]) -> None:
         self.done: dict[str, int] = {}
         """The number of successful operations by name."""
-        self._sender = sender
-        self._loop = loop
-        self._servers = servers
-        self._think_time_s = think_time_s
+        self._world = world
+        self._sender = RequestSender(world, name, world.plan.patience_s)
         self._new_operation = new_operation
-        self._think_time = streams.stream("think", sender.name)
-        self._operation_stream = streams.stream("wish", sender.name)
-        self._target_stream = streams.stream("client's target", sender.name)
-        self._is_sticky = streams.stream("sticky", sender.name)() < STICKY_PROBABILITY
-        self._target = pick(self._target_stream, servers())
+        self._think_time = world.streams.stream("think", name)
+        self._operation_stream = world.streams.stream("wish", name)
+        self._target_stream = world.streams.stream("client's target", name)
+        self._is_sticky = world.streams.stream("sticky", name)() < STICKY_PROBABILITY
+        self._target = pick(self._target_stream, world.known_servers())
         self._operations = 0
         self._failures = 0
         """The number of consecutive failures."""
         self._stopped = False
-        self._pause(think_time_s, self._next)
+        self._pause(world.plan.think_time_s, self._next)
 
     def stop(self) -> None:
         """Send no further requests. A pending one continues."""
         self._stopped = True
 
     def _pause(self, mean_s: float, then: Callable[[], None]) -> None:
-        self._loop.call_later(exponential(self._think_time, mean_s), then)
+        self._world.loop.call_later(exponential(self._think_time, mean_s), then)
 
     def _next(self) -> None:
         if self._stopped:
@@ -76,7 +64,7 @@ class SimulatedClient:
     def _succeeded(self, operation: ClientOperation) -> None:
         self.done[operation.name] = self.done.get(operation.name, 0) + 1
         self._failures = 0
-        self._pause(self._think_time_s, self._next)
+        self._pause(self._world.plan.think_time_s, self._next)
 
     def _failed(self, hint: ServerId, then: Callable[[], None]) -> None:
         """Choose the next server, and call `then` after a pause.
@@ -84,6 +72,6 @@ class SimulatedClient:
         Refused values are not reused, so that the checks notice if one was written after all."""
         self._failures += 1
         if not self._is_sticky or self._failures % MAX_FAILURES == 0:
-            servers = self._servers()
+            servers = self._world.known_servers()
             self._target = hint if hint in servers else pick(self._target_stream, servers)
         self._pause(RETRY_PAUSE_S, then)

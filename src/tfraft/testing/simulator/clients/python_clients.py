@@ -33,20 +33,14 @@ from tfraft.errors import (
 )
 from tfraft.ports import PeerConnection, PeerFactory
 from tfraft.support.record import record
-from tfraft.testing.judge.history import History
-from tfraft.testing.simulator.checks.excuses import Excuses, Setback
-from tfraft.testing.simulator.checks.lease_checker import LeaseChecker
-from tfraft.testing.simulator.checks.overload_checker import OverloadChecker
-from tfraft.testing.simulator.checks.service_checker import ServiceChecker
+from tfraft.testing.simulator.bare_world import BareWorld
+from tfraft.testing.simulator.checks.excuses import Setback
 from tfraft.testing.simulator.clients.patient_peer import SimulatedPatientPeer
 from tfraft.testing.simulator.clients.stream_connection import StreamConnection
 from tfraft.testing.simulator.loops.task_loop import TaskLoop
-from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
 from tfraft.testing.simulator.machine.peers import answer_within
-from tfraft.testing.simulator.plan import Plan
-from tfraft.testing.simulator.random_streams import RandomStreams, exponential
+from tfraft.testing.simulator.random_streams import exponential
 from tfraft.testing.simulator.violation import Violation
-from tfraft.testing.simulator.write_ledger import WriteLedger
 
 TIMEOUT_S: Final = CallSettings().timeout_s
 MAX_RETRIES: Final = 3
@@ -54,23 +48,6 @@ RETRY_AFTER_S: Final = 0.02
 ANNOUNCEMENT_S: Final = 0.005
 """The average delay of an announcement."""
 OWN_SESSIONS: Final = "a session is used only in the cluster that has opened it"
-
-
-@record
-class Surroundings:
-    """What a Python client needs of its world. `connect` takes the name of the client and a server."""
-
-    loop: VirtualLoop
-    streams: RandomStreams
-    plan: Plan
-    servers: Callable[[], Sequence[ServerId]]
-    connect: Callable[[str, ServerId], StreamConnection]
-    history: History
-    writes: WriteLedger
-    service: ServiceChecker
-    excuses: Excuses
-    leases: LeaseChecker
-    overload: OverloadChecker
 
 
 @record
@@ -119,7 +96,7 @@ def _check_asks_for_order(batch: ClientBatch) -> None:
 class PythonClient(ABC):
     """A simulated program that uses an `AsyncClient` of its own. Subclasses define `main`."""
 
-    def __init__(self, name: str, world: Surroundings) -> None:
+    def __init__(self, world: BareWorld, name: str) -> None:
         self.done: Counter[str] = Counter()
         """The number of successful calls by kind."""
         self._name = name
@@ -190,10 +167,10 @@ class PythonClient(ABC):
     # --- Connections ---
 
     def _update_members(self) -> None:
-        self._cluster.set_members({server: server for server in self._world.servers()})
+        self._cluster.set_members({server: server for server in self._world.known_servers()})
 
     def _connect(self, server: ServerId, address: str) -> _Peer | SimulatedPatientPeer:
-        connection = self._world.connect(self._name, server)
+        connection = StreamConnection(self._world, self._name, server)
         peer = _Peer(connection, self._sessions, self._former_sessions, self._transmit, self._record_late)
         if self._world.plan.has_rare_cases:
             return SimulatedPatientPeer(make_leavable(cast(PeerConnection, peer)), self._progress_count)

@@ -11,7 +11,8 @@ from typing import Final
 
 from tfraft.core.requests import ClientRequest
 from tfraft.store.commands.serving import BLOCK
-from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S, PythonClient, Surroundings
+from tfraft.testing.simulator.bare_world import BareWorld
+from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S, PythonClient
 from tfraft.testing.simulator.random_streams import pick
 from tfraft.testing.simulator.violation import Violation
 
@@ -29,12 +30,12 @@ CUT_OFF_S: Final = TIMEOUT_S + 3.0
 class PythonWorkers(PythonClient):
     """One task that adds jobs, and `WORKERS` that take them."""
 
-    def __init__(self, name: str, world: Surroundings) -> None:
+    def __init__(self, world: BareWorld, name: str) -> None:
         self._sent: list[bytes] = []
         self._taken: list[bytes] = []
         self._pops: list[asyncio.Task[None]] = []
         self._seen_commands: set[bytes] = set()
-        super().__init__(name, world)
+        super().__init__(world, name)
 
     async def main(self) -> None:
         for _ in range(WORKERS):

@@ -13,6 +13,7 @@ from typing import Final
 from tfraft.store import replies
 from tfraft.store.commands.serving import CONFIRM_MS
 from tfraft.testing.judge.history import Words
+from tfraft.testing.simulator.bare_world import BareWorld
 from tfraft.testing.simulator.clients.redis_clients import RedisClient
 from tfraft.testing.simulator.clients.redis_server import AT_MOST_ONCE_KEY
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
@@ -159,10 +160,14 @@ class Confirmation:
 
 
 class QueueClient(RedisClient):
-    """A client that adds jobs, or waits for them. `jobs` and `log_time_ms` must be set before its first request."""
+    """A client that adds jobs, or waits for them."""
 
-    jobs: Jobs
-    log_time_ms: Callable[[], int]
+    def __init__(self, world: BareWorld, name: str, jobs: Jobs) -> None:
+        super().__init__(world, name)
+        self.jobs = jobs
+
+    def _log_time_ms(self) -> int:
+        return self._world.state_machine_checker.log_time_ms
 
     def _next(self) -> None:
         if self._stopped:
@@ -205,7 +210,7 @@ class QueueClient(RedisClient):
         """Take a job from any of QUEUES, or from another queue."""
         timeout = pick(self._draw, TIMEOUTS)
         sent_at = self._loop.now
-        sent_ms = self.log_time_ms()
+        sent_ms = self._log_time_ms()
         keys = pick(self._draw, (QUEUES, QUEUES[::-1], (AT_MOST_ONCE,), (DELETED,)))
         count = b"%d" % len(keys)
         command: Words = pick(
@@ -225,7 +230,7 @@ class QueueClient(RedisClient):
                 case [_, bytes() as job] | [_, [bytes() as job]]:
                     self._count_success("BLPOP")
                     assert self._host is not None, "a reply comes from a server"
-                    confirmation = Confirmation(self._host, self._life, self._loop, self.log_time_ms, sent_ms)
+                    confirmation = Confirmation(self._host, self._life, self._loop, self._log_time_ms, sent_ms)
                     self.jobs.take(job, sent_at, confirmation.may_be_late)
                 case _:
                     pass

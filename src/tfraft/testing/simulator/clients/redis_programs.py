@@ -53,7 +53,7 @@ class RedisProgram(RedisClient):
 
     @cached_property
     def _outcomes(self) -> Outcomes:
-        return Outcomes(self.writes, has_small_sessions=self.plan.has_small_limits)
+        return Outcomes(self._world.writes, has_small_sessions=self._plan.has_small_limits)
 
     @property
     def _key(self) -> bytes:
@@ -134,7 +134,7 @@ class RedisProgram(RedisClient):
         self._last_number += 1
         value = self._value(self._last_number).ljust(pick(self._draw, VALUE_BYTES), b"_")
         words: Words = (b"SET", self._key, value, *pick(self._draw, ((), (b"GET",), (b"GET",))))
-        if self._draw_feature("script") and self.plan.script_clients and has_lua():
+        if self._draw_feature("script") and self._plan.script_clients and has_lua():
             words = (b"EVAL", pick(self._draw, _SCRIPTS), b"1", self._key, value)
         requests = [(b"MULTI",), words, (b"EXEC",)] if in_transaction else [words]
         write = RedisAction(requests, self._database, value)
@@ -154,12 +154,12 @@ class RedisProgram(RedisClient):
         if self._draw_feature("quit"):
             actions.append(RedisAction([(b"QUIT",)]))
             behind_quit = self._write()
-            self.writes.record_refused(behind_quit[-1].value)
+            self._world.writes.record_refused(behind_quit[-1].value)
         # A write with an unknown outcome keeps its order only among writes in the node's own session. These have the
         # number 0, so each run of them forms one group, and each SESSION RUN is a group of its own.
         writes = (action for action in actions + behind_quit if action.value)
         for _, group in groupby(writes, lambda action: action.number):
-            self.writes.record_sent([action.value for action in group])
+            self._world.writes.record_sent([action.value for action in group])
 
         def on_replies(received: list[bytes]) -> None:
             self._check(received)

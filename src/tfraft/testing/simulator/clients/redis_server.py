@@ -11,6 +11,7 @@ from functools import partial
 from typing import Any, Final, cast
 
 from tfraft.adapters.network.access.guard import Guard
+from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, ClientBatch, ClientQuery, ClientRequest, NodeRequest
 from tfraft.node.applying import QueryWithCallback, ReadBatch
 from tfraft.node.node import RaftNode
@@ -23,12 +24,16 @@ from tfraft.resp.server import RespServer
 from tfraft.resp.state import ServerState
 from tfraft.store.state.waiters import SERVER_BYTES
 from tfraft.store.transactions import split_commands
-from tfraft.testing.simulator.checks.request_checker import RequestChecker
-from tfraft.testing.simulator.coverage import Coverage, RareState
+from tfraft.testing.simulator.bare_world import BareWorld
+from tfraft.testing.simulator.clients.request_sender import RequestSender
+from tfraft.testing.simulator.clients.stream_connection import StreamConnection
+from tfraft.testing.simulator.coverage import RareState
 from tfraft.testing.simulator.loops.task_loop import TaskLoop
-from tfraft.testing.simulator.machine.peers import answer_within
-from tfraft.testing.simulator.plan import Plan
+from tfraft.testing.simulator.machine.peers import answer_within, host_at
+from tfraft.testing.simulator.simulated_host import SimulatedHost
 
+REPLY_TIMEOUT_S: Final = 15.0
+"""Each request must be answered within this time if its server is running, even if the leader changes."""
 FLUSH_S: Final = 0.1
 ADDRESS: Final = ("simulated", 1)
 AT_MOST_ONCE_KEY: Final = "at most once"
@@ -37,8 +42,6 @@ FEW_WAITING_COMMANDS: Final = 6
 HIGH_WATER_BYTES: Final = 40
 """A transport asks its protocol to pause when a slow reader leaves more than this unread."""
 
-Ask = Callable[[NodeRequest, OnAnswer], None]
-"""Sends a request to a node, and checks the answer."""
 WatchRead = Callable[[bytes, OnAnswer], OnAnswer]
 """Records that a read arrives now, and returns a callback for it that also checks the answer."""
 
@@ -58,29 +61,26 @@ class _WatchedReads(list[QueryWithCallback]):
 class CheckedNode:
     """A node whose answers are checked before the gateway receives them."""
 
-    watch_read: WatchRead | None = None
-    """If this is set, the node combines reads, as a real one does."""
-
-    def __init__(self, node: RaftNode, ask: Ask, loop: TaskLoop, coverage: Coverage) -> None:
+    def __init__(self, world: BareWorld, host: SimulatedHost, node: RaftNode, loop: TaskLoop) -> None:
+        self._world = world
+        self._host = host
         self._node = node
-        self._ask = ask
         self._loop = loop
-        self._coverage = coverage
 
     def request(self, request: NodeRequest, on_answer: OnAnswer) -> None:
         """See `RaftNode.request`."""
         if isinstance(request, ClientRequest) and len(split_commands(request.command)) > 1:
-            self._coverage[RareState.WRITTEN_TOGETHER] += 1
+            self._world.coverage[RareState.WRITTEN_TOGETHER] += 1
 
         def on_checked(answer: Answer) -> None:
             self._loop.call_in_order(on_answer, answer)
 
-        self._ask(request, on_checked)
+        self._world.request_checker.send_within_event(self._host, request, on_checked)
 
     def read(self, batch: ReadBatch) -> None:
-        """See `RaftNode.read`. Unless reads are combined, a batch has only one."""
-        if self.watch_read is not None:
-            batch.reads = _WatchedReads(batch.reads, self.watch_read)
+        """See `RaftNode.read`. Only whole servers combine reads, as real ones do. Otherwise, a batch has only one."""
+        if self._world.plan.has_whole_servers:
+            batch.reads = _WatchedReads(batch.reads, partial(self._world.request_checker.watch_read, self._host))
             self._node.read(batch)
             return
         ((query, _, caller),) = batch.reads
@@ -98,14 +98,18 @@ class CheckedNode:
 
 
 class ClientPeer:
-    """The connection of a gateway to another server, for batches of requests.
+    """The connection of the gateway on `source` to another server, for batches of requests.
 
-    `send` transmits them. `checker` gets each of them, and each answer that arrives in time."""
+    The request checker gets each of them, and each answer that arrives in time."""
 
-    def __init__(self, send: Ask, checker: RequestChecker, coverage: Coverage) -> None:
-        self._send = send
-        self._checker = checker
-        self._coverage = coverage
+    def __init__(self, world: BareWorld, source: ServerId, server: ServerId, address: str) -> None:
+        self._world = world
+        self._send: Callable[[NodeRequest, OnAnswer], None]
+        if world.plan.has_whole_servers:
+            self._send = StreamConnection(world, source, host_at(address)).send
+        else:
+            sender = RequestSender(world, f"{source} for its clients", REPLY_TIMEOUT_S)
+            self._send = partial(sender.send, host_at(address))
 
     def send(self, message: object) -> None:
         """No effect: Raft messages use other connections."""
@@ -113,10 +117,10 @@ class ClientPeer:
     async def request(self, request: NodeRequest, timeout_s: float) -> Answer:
         """See `PeerConnection`."""
         if isinstance(request, ClientBatch):
-            self._coverage[RareState.FORWARDED] += 1
-        self._checker.record_attempt(request)
+            self._world.coverage[RareState.FORWARDED] += 1
+        self._world.request_checker.record_attempt(request)
         answer = await answer_within(timeout_s, partial(self._send, request))
-        self._checker.check_awaited(request, answer)
+        self._world.request_checker.check_awaited(request, answer)
         return answer
 
     async def close(self) -> None:
@@ -146,20 +150,12 @@ class NoSocket:
 
 
 class SimulatedRedisServer(RespServer):
-    """The Redis server of a node between a start and a crash, which is identified by `life`."""
+    """The Redis server of a node between a start and a crash."""
 
-    def __init__(
-        self,
-        node: RaftNode,
-        ask: Ask,
-        connect: PeerFactory,
-        loop: TaskLoop,
-        coverage: Coverage,
-        life: str,
-        plan: Plan,
-    ) -> None:
-        self.checked_node = CheckedNode(node, ask, loop, coverage)
-        as_node = cast(RaftNode, self.checked_node)
+    def __init__(self, world: BareWorld, host: SimulatedHost, node: RaftNode, loop: TaskLoop) -> None:
+        plan = world.plan
+        as_node = cast(RaftNode, CheckedNode(world, host, node, loop))
+        connect = cast(PeerFactory, partial(ClientPeer, world, host.server_id))
         wait_s = leader_wait_s(node.raft.state.config.election_timeout_s)
         as_asyncio = cast(asyncio.AbstractEventLoop, loop)
         self.gateway = NodeGateway(as_node, connect, wait_s, as_asyncio, answer_wait_s=plan.answer_wait_s)
@@ -169,7 +165,7 @@ class SimulatedRedisServer(RespServer):
             limits = replace(limits, max_waiting_commands=FEW_WAITING_COMMANDS)
         self._state = ServerState(self.gateway, limits, as_asyncio, durable=True, subscribers=self.subscribers)
         # A real server draws a random token. It goes into the log, so here it must be the same in every run.
-        self._state.blocked_clients.short_run_id = life.rjust(SERVER_BYTES).encode()
+        self._state.blocked_clients.short_run_id = f"{host.server_id}.{host.life}".rjust(SERVER_BYTES).encode()
         self._server = cast(Any, NoSocket())
         self.connections = cast(set[Connection], OrderedSet())
         self.loop = loop
@@ -197,6 +193,14 @@ class SimulatedRedisServer(RespServer):
         if self._stops_completely:
             await self.stop()
             await self.gateway.close()
+
+
+def redis_server_of(world: BareWorld, host: SimulatedHost) -> SimulatedRedisServer | None:
+    """The Redis server of the node on `host`; None if it accepts no clients. Call this within an event of that node."""
+    if host.redis_server is None and host.node is not None:
+        loop = host.new_loop()
+        host.serve(SimulatedRedisServer(world, host, host.node, loop), loop)
+    return cast(SimulatedRedisServer, host.redis_server) if host.redis_server.is_open else None
 
 
 class SimulatedTransport:

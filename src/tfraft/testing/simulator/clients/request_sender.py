@@ -1,6 +1,6 @@
 """Sends a single request to a node, over a network that may lose messages, and with a timeout."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass
 from enum import Enum
 from functools import partial
@@ -9,12 +9,9 @@ from typing import Final
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest, NodeRequest
 from tfraft.ports import OnAnswer
-from tfraft.testing.judge.history import History
-from tfraft.testing.simulator.checks.request_checker import RequestChecker
+from tfraft.testing.simulator.bare_world import BareWorld
 from tfraft.testing.simulator.clients.operations import ClientOperation
-from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.random_streams import RandomStreams, pick, uniform
-from tfraft.testing.simulator.simulated_host import SimulatedHost
+from tfraft.testing.simulator.random_streams import pick, uniform
 
 LOSS: Final = 0.02
 """The probability that a request or an answer is lost while faults are enabled."""
@@ -55,28 +52,15 @@ class RequestSender:
     After an attempt with an unknown outcome, it continues under a new client name in the history, because the operation
     under the old name may still be running."""
 
-    def __init__(
-        self,
-        name: str,
-        loop: VirtualLoop,
-        streams: RandomStreams,
-        hosts: Mapping[ServerId, SimulatedHost],
-        request_checker: RequestChecker,
-        history: History,
-        timeout_s: float,
-    ) -> None:
+    def __init__(self, world: BareWorld, name: str, timeout_s: float) -> None:
         self.name = name
         self.loss = LOSS
-        self.expects_shortages = False
         self.has_written = False
         """Whether a write was acknowledged, even if only after its timeout."""
-        self.history = history
-        self._loop = loop
-        self._lost = streams.stream("loss", name)
-        self._delay = streams.stream("delay", name)
-        self._late_copies = streams.stream("late copy", name)
-        self._hosts = hosts
-        self._request_checker = request_checker
+        self._world = world
+        self._lost = world.streams.stream("loss", name)
+        self._delay = world.streams.stream("delay", name)
+        self._late_copies = world.streams.stream("late copy", name)
         self._timeout_s = timeout_s
         self._name_suffix = 1
 
@@ -94,45 +78,47 @@ class RequestSender:
 
     def invoke(self, operation: ClientOperation) -> int:
         """Record the invocation of an operation in the history, and return its number."""
-        return self.history.invoke(f"{self.name}.{self._name_suffix}", *operation.commands)
+        return self._world.history.invoke(f"{self.name}.{self._name_suffix}", *operation.commands)
 
     def complete(self, operation: ClientOperation, number: int, outcome: AttemptOutcome, answer: Answer) -> None:
         """Record the end of operation `number` in the history."""
+        history = self._world.history
+        expects_shortages = self._world.plan.shortage_every_s is not None
         match outcome:
-            case AttemptOutcome.DONE if self.expects_shortages and operation.is_refused_for_shortage(answer.response):
-                self.history.discard(number)
+            case AttemptOutcome.DONE if expects_shortages and operation.is_refused_for_shortage(answer.response):
+                history.discard(number)
             case AttemptOutcome.DONE if answer.response.startswith(b"-BUSY the script was not executed"):
-                self.history.discard(number)
+                history.discard(number)
             case AttemptOutcome.DONE if operation.waits_for_migration(answer.response):
-                self.history.discard(number)
+                history.discard(number)
             case AttemptOutcome.DONE:
-                self.history.complete(number, *operation.replies_in(answer.response))
+                history.complete(number, *operation.replies_in(answer.response))
             case AttemptOutcome.REFUSED:
-                self.history.discard(number)
+                history.discard(number)
             case AttemptOutcome.UNKNOWN:
                 self._name_suffix += 1
 
     def send(self, target: ServerId, request: NodeRequest, on_answer: OnAnswer) -> None:
         """Send `request` to `target`. `on_answer` receives the answer, or a TIMEOUT."""
         attempt = Attempt(on_answer, is_write=isinstance(request, ClientRequest))
-        self._loop.call_later(self._timeout_s, self._on_event, attempt, TIMED_OUT)
+        self._world.loop.call_later(self._timeout_s, self._on_event, attempt, TIMED_OUT)
         self._transmit(self._deliver, attempt, target, request)
 
     def send_late(self, request: NodeRequest) -> None:
         """Deliver a copy of `request` to a random server later. The answer is ignored."""
-        target = pick(self._late_copies, list(self._hosts))
+        target = pick(self._late_copies, list(self._world.hosts))
         attempt = Attempt(lambda answer: None)
-        self._loop.call_later(uniform(self._late_copies, *LATE_S), self._deliver, attempt, target, request)
+        self._world.loop.call_later(uniform(self._late_copies, *LATE_S), self._deliver, attempt, target, request)
 
     def _transmit(self, callback: Callable[..., None], *args: object) -> None:
         delay_s = uniform(self._delay, *NETWORK_DELAY_S)
         if self._lost() >= self.loss:
-            self._loop.call_later(delay_s, callback, *args)
+            self._world.loop.call_later(delay_s, callback, *args)
 
     def _deliver(self, attempt: Attempt, target: ServerId, request: NodeRequest) -> None:
-        host = self._hosts.get(target)
+        host = self._world.hosts.get(target)
         if host is not None and host.running:
-            self._request_checker.send(host, request, partial(self._transmit, self._on_event, attempt))
+            self._world.request_checker.send(host, request, partial(self._transmit, self._on_event, attempt))
         else:
             self._transmit(self._on_event, attempt, Answer(AnswerStatus.NOT_LEADER, reason="connection refused"))
 

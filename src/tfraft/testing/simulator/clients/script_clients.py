@@ -47,12 +47,10 @@ def _message(name: bytes) -> bytes:
 
 
 class ScriptClient(RedisClient):
-    """A Redis client that sends scripts. If `has_memory_limit` is set, the key BALLAST alone exceeds that limit."""
-
-    has_memory_limit = False
+    """A Redis client that sends scripts. If the plan has a memory limit, the key BALLAST alone exceeds that limit."""
 
     def _pipeline(self, length: int) -> None:
-        if self.has_memory_limit and self._draw() < EXPANSION_PROBABILITY:
+        if self._plan.has_memory_limit and self._draw() < EXPANSION_PROBABILITY:
             self._expand()
         else:
             super()._pipeline(length)

@@ -1,18 +1,17 @@
 """Clients with a session: they repeat writes on different servers, and each must be executed only once (§6.3)."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
 from tfraft.client.retry import outcome_of_write
-from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, ClientRequest, RegisterClient
+from tfraft.testing.simulator.bare_world import BareWorld
 from tfraft.testing.simulator.clients.operations import ClientOperation
 from tfraft.testing.simulator.clients.plain_clients import RETRY_PAUSE_S, SimulatedClient
-from tfraft.testing.simulator.clients.request_sender import AttemptOutcome, RequestSender, outcome_of
-from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.random_streams import Draw, RandomStreams, pick
+from tfraft.testing.simulator.clients.request_sender import AttemptOutcome, outcome_of
+from tfraft.testing.simulator.random_streams import Draw, pick
 
 MAX_ATTEMPTS: Final = 30
 """Number of attempts after which a client abandons a write, and continues with the next number."""
@@ -37,20 +36,12 @@ class SimulatedWrite:
 class SessionClient(SimulatedClient):
     """Reads like any other client, but repeats each write until its outcome is known."""
 
-    def __init__(
-        self,
-        sender: RequestSender,
-        loop: VirtualLoop,
-        streams: RandomStreams,
-        servers: Callable[[], Sequence[ServerId]],
-        think_time_s: float,
-        new_operation: Callable[[Draw, bytes], ClientOperation],
-    ) -> None:
+    def __init__(self, world: BareWorld, name: str, new_operation: Callable[[Draw, bytes], ClientOperation]) -> None:
         self._client_id = 0
         self._sequence_num = 0
-        self._copied = streams.stream("copied", sender.name)
-        self._confirms_after = pick(streams.stream("tells after", sender.name), CONFIRMS_AFTER)
-        super().__init__(sender, loop, streams, servers, think_time_s, new_operation)
+        self._copied = world.streams.stream("copied", name)
+        self._confirms_after = pick(world.streams.stream("tells after", name), CONFIRMS_AFTER)
+        super().__init__(world, name, new_operation)
 
     def _execute(self, operation: ClientOperation) -> None:
         if operation.is_read:

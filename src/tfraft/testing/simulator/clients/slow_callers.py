@@ -1,7 +1,6 @@
 """The clients of an overload: those that make slow calls (see `loops/processor.py`), and a bystander with a lock."""
 
 import asyncio
-from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from typing import Final
@@ -10,7 +9,7 @@ from tfraft.core.state import Role
 from tfraft.errors import Refused, TfRaftError, Unavailable
 from tfraft.store import replies
 from tfraft.testing.judge.history import Words
-from tfraft.testing.simulator.checks.overload_checker import IN_TIME, OverloadChecker
+from tfraft.testing.simulator.checks.overload_checker import IN_TIME
 from tfraft.testing.simulator.clients.lock_clients import LeaseHolder
 from tfraft.testing.simulator.clients.python_clients import TIMEOUT_S
 from tfraft.testing.simulator.clients.redis_clients import EXPECTED_ERRORS, RedisClient
@@ -134,7 +133,7 @@ class NextConnection(RedisClient):
         """Send a write after which none with the `earlier` values may run."""
         if self._protocol is not None and self._step is None:
             value = self._value()
-            self.writes.record_sent([*earlier, value])
+            self._world.writes.record_sent([*earlier, value])
             self._send(
                 [(b"SET", WRITTEN_KEYS[load.work], value)], lambda _: None, wait_s=2 * len(earlier) * load.call_s
             )
@@ -143,9 +142,6 @@ class NextConnection(RedisClient):
 class SlowPipeline(RedisClient):
     """A Redis client that sends one long pipeline of slow calls. Without faults, all must run, unless it leaves."""
 
-    overload: OverloadChecker
-    new_successor: Callable[[Callable[[], list[SimulatedHost]]], NextConnection]
-    """These two must be set before the first request."""
     _successor: NextConnection | None = None
 
     def _next(self) -> None:
@@ -155,27 +151,27 @@ class SlowPipeline(RedisClient):
             self._loop.call_at(OVERLOAD_FROM_S, self._next)
         elif self._protocol is None:
             self._connect()
-            self._connect_successor(_overload_of(self.plan))
+            self._connect_successor(_overload_of(self._plan))
         else:
             self.stop()
-            self._send_calls(_overload_of(self.plan))
+            self._send_calls(_overload_of(self._plan))
 
     def _connect_successor(self, load: Overload) -> None:
         """Reads and methods name no keys. After a fault, the two connections might not be at the same server."""
         host = self._host
         names_key = load.has_scripts if load.work is SlowWork.CODE else load.work in WRITTEN_KEYS
-        if host is not None and names_key and self.plan.has_only_overload:
-            self._successor = self.new_successor(lambda: [host])
+        if host is not None and names_key and self._plan.has_only_overload:
+            self._successor = NextConnection(self._world, "successor", lambda: [host])
             self._successor.open()
 
     def _send_calls(self, load: Overload) -> None:
-        calls = dict(_slow_call_of(self.plan, self._value(position)) for position in range(load.pipeline_length))
+        calls = dict(_slow_call_of(self._plan, self._value(position)) for position in range(load.pipeline_length))
         values = list(calls)
-        self.writes.record_sent(values)
+        self._world.writes.record_sent(values)
         requests = list(calls.values())
-        if self.plan.has_rare_cases and load.work is SlowWork.READ:
+        if self._plan.has_rare_cases and load.work is SlowWork.READ:
             self.gap_s = READ_GAP_S
-        elif self.plan.has_rare_cases and self._draw() < 0.5:
+        elif self._plan.has_rare_cases and self._draw() < 0.5:
             requests.insert(-1, _WATCH)  # The last call waits in the connection until this is answered.
 
         def on_replies(received: list[bytes]) -> None:
@@ -183,7 +179,7 @@ class SlowPipeline(RedisClient):
             answered = zip(values, to_calls, strict=True)
             executed = [value for value, reply in answered if self._has_run(value, reply)]
             if load.work is not SlowWork.READ:
-                self.writes.check_acknowledged(executed)
+                self._world.writes.check_acknowledged(executed)
 
         self._send(requests, on_replies, wait_s=len(values) * load.call_s)
         if load.leaves_after_s is not None:
@@ -198,7 +194,7 @@ class SlowPipeline(RedisClient):
 
     def _overwrite(self, values: list[bytes]) -> None:
         if self._successor is not None:
-            self._successor.overwrite(values, _overload_of(self.plan))
+            self._successor.overwrite(values, _overload_of(self._plan))
 
     def _leave(self, values: list[bytes]) -> None:
         if self._step is None:
@@ -208,9 +204,9 @@ class SlowPipeline(RedisClient):
         host = self._host
         is_at_leader = host is not None and host.running and host.raft.role is Role.LEADER
         # Reads that a follower has forwarded run to their end (docs/reference/redis.md).
-        if is_at_leader or _overload_of(self.plan).work is not SlowWork.READ:
-            self.overload.record_left(values)
-        if host is not None and is_at_leader and _overload_of(self.plan).work is SlowWork.BULK:
+        if is_at_leader or _overload_of(self._plan).work is not SlowWork.READ:
+            self._world.overload.record_left(values)
+        if host is not None and is_at_leader and _overload_of(self._plan).work is SlowWork.BULK:
             self._expect_no_further_entry(host, values)
 
     def _expect_no_further_entry(self, leader: SimulatedHost, values: list[bytes]) -> None:
@@ -219,16 +215,16 @@ class SlowPipeline(RedisClient):
             return
         raft = leader.raft
         tail = b"".join(raft.log.read(raft.last_applied + 1, raft.log.last_index).data)
-        self.overload.record_dropped(
-            [value for value in values if value not in tail and not self.writes.is_executed(value)]
+        self._world.overload.record_dropped(
+            [value for value in values if value not in tail and not self._world.writes.is_executed(value)]
         )
 
     def _has_run(self, value: bytes, received: bytes) -> bool:
         reply = replies.parse(received)
         if not isinstance(reply, replies.ErrorReply):
             return True
-        if self.overload.is_strict or reply.code not in EXPECTED_ERRORS:
+        if self._world.overload.is_strict or reply.code not in EXPECTED_ERRORS:
             raise Violation(IN_TIME, f"{value!r} in a pipeline was told {received!r}")
         if reply.code != "UNKNOWN":
-            self.writes.record_refused(value)
+            self._world.writes.record_refused(value)
         return False

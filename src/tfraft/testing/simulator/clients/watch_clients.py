@@ -4,18 +4,16 @@ Its writes increment both counters in one transaction. So whichever writes take 
 in advance: the first counter becomes 1, the second becomes 1 and ends the transaction, the first becomes 2, and so on.
 """
 
-from collections.abc import Callable
 from typing import Final
 
 from tfraft.client.changes import ChangeKind, KeyChange
 from tfraft.client.watch_position import WatchPosition
-from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, Consistency
 from tfraft.store import codec
 from tfraft.store.transactions import transaction
+from tfraft.testing.simulator.bare_world import BareWorld
 from tfraft.testing.simulator.clients.request_sender import RequestSender
-from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.random_streams import RandomStreams, pick, uniform
+from tfraft.testing.simulator.random_streams import pick, uniform
 from tfraft.testing.simulator.violation import Violation
 
 _COUNTERS: Final = (b"watched:z", b"watched:a")
@@ -69,14 +67,12 @@ class CounterWatch:
 class WatchClient:
     """Writes and polls at the same time, at changing servers. Now and then it takes a long break from polling."""
 
-    def __init__(
-        self, sender: RequestSender, loop: VirtualLoop, streams: RandomStreams, servers: Callable[[], list[ServerId]]
-    ) -> None:
+    def __init__(self, world: BareWorld, name: str) -> None:
         self.watch = CounterWatch()
-        self._sender = sender
-        self._loop = loop
-        self._servers = servers
-        self._draw = streams.stream("watch", sender.name)
+        self._sender = RequestSender(world, name, timeout_s=1.0)
+        self._loop = world.loop
+        self._servers = world.known_servers
+        self._draw = world.streams.stream("watch", name)
         self._acknowledged = 0
         self._is_stopped = False
         self._break_ends_at = 0.0

@@ -3,7 +3,7 @@
 Uses the same code as the server and the client of `tf-raft backup`.
 """
 
-from collections.abc import AsyncGenerator, Iterable, Iterator, Mapping
+from collections.abc import AsyncGenerator, Iterable, Iterator
 from functools import partial
 from typing import Final
 
@@ -14,12 +14,11 @@ from tfraft.errors import CorruptSnapshot, Unavailable
 from tfraft.node.node import RaftNode
 from tfraft.ports import OnSnapshot
 from tfraft.store.sessions import Sessions
-from tfraft.testing.simulator.checks.oracle import Oracle
-from tfraft.testing.simulator.coverage import Coverage, RareState
-from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.random_streams import RandomStreams, exponential, pick
+from tfraft.testing.simulator.bare_world import BareWorld
+from tfraft.testing.simulator.coverage import RareState
+from tfraft.testing.simulator.random_streams import exponential, pick
 from tfraft.testing.simulator.simulated_host import SimulatedHost
-from tfraft.testing.simulator.state_machine_checker import NextStore, StateMachineChecker
+from tfraft.testing.simulator.state_machine_checker import NextStore
 from tfraft.testing.simulator.violation import Violation
 
 SECOND_PROBABILITY: Final = 0.3
@@ -48,29 +47,16 @@ class BackupSource:
 class BackupOperator:
     """Takes backups, restores each, and compares the result with the states of the servers at the same index."""
 
-    def __init__(
-        self,
-        loop: VirtualLoop,
-        streams: RandomStreams,
-        every_s: float | None,
-        hosts: Mapping[ServerId, SimulatedHost],
-        oracle: Oracle,
-        state_machine_checker: StateMachineChecker,
-        coverage: Coverage,
-    ) -> None:
-        self._loop = loop
-        self._every_s = every_s
-        self._draw = streams.stream("backups")
-        self._hosts = hosts
-        self._oracle = oracle
-        self._state_machine_checker = state_machine_checker
-        self._coverage = coverage
+    def __init__(self, world: BareWorld) -> None:
+        self._world = world
+        self._every_s = world.plan.backup_every_s
+        self._draw = world.streams.stream("backups")
         self._stopped = False
 
     def begin(self) -> None:
         """Start taking backups, if the plan includes them."""
         if self._every_s is not None:
-            self._loop.call_later(exponential(self._draw, self._every_s), self._send_periodically)
+            self._world.loop.call_later(exponential(self._draw, self._every_s), self._send_periodically)
 
     def stop(self) -> None:
         """Stop taking backups."""
@@ -79,10 +65,10 @@ class BackupOperator:
     def _send_periodically(self) -> None:
         if self._stopped:
             return
-        host = self._hosts[pick(self._draw, list(self._hosts))]
+        host = pick(self._draw, list(self._world.hosts.values()))
         self._start_backup(host)
         if self._draw() < SECOND_PROBABILITY:
-            self._loop.call_later(self._draw() * SECOND_WITHIN_S, self._start_backup, host)
+            self._world.loop.call_later(self._draw() * SECOND_WITHIN_S, self._start_backup, host)
         self.begin()
 
     def _start_backup(self, host: SimulatedHost) -> None:
@@ -92,7 +78,7 @@ class BackupOperator:
     async def _take(self, host: SimulatedHost) -> None:
         """Take a backup of this server, if it can provide one."""
         assert host.node is not None
-        committed_before = len(self._oracle.invariants.committed)
+        committed_before = len(self._world.oracle.invariants.committed)
         try:
             parts = [part async for part in send_backup(BackupSource(host, host.node))]
         except Unavailable:
@@ -100,7 +86,7 @@ class BackupOperator:
         received = [piece async for piece in receive_backup(as_async(parts), PART_TIMEOUT_S)]
         snapshot, *pieces = received
         assert isinstance(snapshot, Snapshot), "the description comes first"
-        self._coverage[RareState.BACKUP_TAKEN] += 1
+        self._world.coverage[RareState.BACKUP_TAKEN] += 1
         self._check(host.server_id, snapshot, [piece for piece in pieces if isinstance(piece, bytes)], committed_before)
 
     def _check(self, server: ServerId, snapshot: Snapshot, pieces: list[bytes], committed_before: int) -> None:
@@ -111,9 +97,9 @@ class BackupOperator:
             raise Violation("a backup contains all acknowledged writes", facts)
         sessions = Sessions(NextStore())
         sessions.restore(pieces)
-        applied = self._state_machine_checker.commands_through(index)
-        self._state_machine_checker.record_state(f"a backup of {server}", applied, sessions.digest())
-        self._state_machine_checker.check()
+        applied = self._world.state_machine_checker.commands_through(index)
+        self._world.state_machine_checker.record_state(f"a backup of {server}", applied, sessions.digest())
+        self._world.state_machine_checker.check()
 
 
 async def as_async[T](parts: Iterable[T]) -> AsyncGenerator[T]:

@@ -3,17 +3,16 @@
 Faults come at random times, from a fixed schedule, or are triggered by an event such as an election.
 """
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from itertools import product
 from typing import Final
 
 from tfraft.core.busy import leader_is_busy
 from tfraft.core.configuration import ServerId
+from tfraft.testing.simulator.bare_world import BareWorld
 from tfraft.testing.simulator.checks.quorum import tolerates_a_failure
-from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.machine.network import SimulatedNetwork
-from tfraft.testing.simulator.plan import FaultKind, Plan, PlannedFault, Trigger
-from tfraft.testing.simulator.random_streams import RandomStreams, exponential, pick, sample, uniform
+from tfraft.testing.simulator.plan import FaultKind, PlannedFault, Trigger
+from tfraft.testing.simulator.random_streams import exponential, pick, sample, uniform
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 
 TRIGGER_DELAY_S: Final = 0.004
@@ -57,25 +56,14 @@ CLOCK_STEPS_S: Final = (-7200.0, -60.0, -1.0, 1.0, 60.0, 7200.0)
 class FaultInjector:
     """Injects the faults of a plan. After `stop`, everything is repaired, and there are no new faults."""
 
-    def __init__(
-        self,
-        loop: VirtualLoop,
-        streams: RandomStreams,
-        plan: Plan,
-        hosts: Mapping[ServerId, SimulatedHost],
-        network: SimulatedNetwork,
-        leader: Callable[[], SimulatedHost | None],
-        on_fault: Callable[[PlannedFault], None],
-    ) -> None:
+    def __init__(self, world: BareWorld) -> None:
         self.injected: list[tuple[float, PlannedFault]] = []
         """All faults with their times, which is enough to repeat them without random decisions."""
-        self._loop = loop
-        self._streams = streams
-        self._plan = plan
-        self._hosts = hosts
-        self._network = network
-        self._leader = leader
-        self._on_fault = on_fault
+        self._world = world
+        self._loop = world.loop
+        self._streams = world.streams
+        self._plan = world.plan
+        self._hosts = world.hosts
         self._stopped = False
         self._last_leader_at = 0.0
 
@@ -97,7 +85,7 @@ class FaultInjector:
     def stop(self) -> None:
         """Repair everything: restore all links and disks, and start all servers."""
         self._stopped = True
-        self._network.heal()
+        self._world.network.heal()
         for host in self._hosts.values():
             host.disk.heal()
             host.clock_error_s = 0.0
@@ -139,7 +127,7 @@ class FaultInjector:
         if self._stopped or any(target not in self._hosts for target in fault.targets):
             return
         self.injected.append((self._loop.now, fault))
-        self._on_fault(fault)
+        self._world.record_fault(fault)
         hosts = [self._hosts[target] for target in fault.targets]
         if self._plan.has_whole_servers:
             self._plan_reports(fault)
@@ -190,7 +178,7 @@ class FaultInjector:
         if self._stopped:
             return
         draw = self._streams.stream("baseless reports")
-        leader = self._leader()
+        leader = self._world.leader()
         host = pick(draw, list(self._hosts.values()))
         if leader is not None and host.running and not leader_is_busy(host.raft):
             host.report_gone(leader.server_id)
@@ -210,7 +198,7 @@ class FaultInjector:
     def _inject_periodically(self, kind: FaultKind) -> None:
         if self._stopped:
             return
-        if self._leader() is not None:
+        if self._world.leader() is not None:
             self._last_leader_at = self._loop.now
         if self._loop.now - self._last_leader_at < LEADERLESS_S:
             draw = self._streams.stream("fault", kind)
@@ -220,7 +208,7 @@ class FaultInjector:
     def _targets(self, kind: FaultKind) -> tuple[ServerId, ...]:
         draw = self._streams.stream("target", kind)
         servers = list(self._hosts)
-        leader = self._leader()
+        leader = self._world.leader()
         match kind:
             case FaultKind.CRASH_ALL:
                 return tuple(servers)
@@ -273,7 +261,7 @@ class FaultInjector:
 
     def _inject_link_fault(self, fault: PlannedFault) -> None:
         for source, target in self._links_of(fault):
-            link = self._network.link(source, target)
+            link = self._world.network.link(source, target)
             if fault.kind is FaultKind.SLOW_LINKS:
                 draw = self._streams.stream("slow", f"{source}>{target}")
                 delay_s = self._plan.config.election_timeout_s * draw()

@@ -4,15 +4,11 @@ Meanwhile, a thread of the node (`BusyWatch`) sends busy notices, which inform i
 If the plan has no other reason for an election, the leader must not change.
 """
 
-from collections.abc import Callable, Mapping
 from typing import Final
 
 from tfraft.core.busy import GRACE_S
-from tfraft.core.configuration import ServerId
-from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.machine.network import SimulatedNetwork
-from tfraft.testing.simulator.plan import Plan
-from tfraft.testing.simulator.random_streams import RandomStreams, exponential, pick, uniform
+from tfraft.testing.simulator.bare_world import BareWorld
+from tfraft.testing.simulator.random_streams import exponential, pick, uniform
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 from tfraft.testing.simulator.violation import Violation
 
@@ -24,21 +20,11 @@ LONG_CALLS: Final = 0.1
 class LongCommands:
     """Keeps one node busy, as a long read does, or first the leader and then all others, as a long write does."""
 
-    def __init__(
-        self,
-        loop: VirtualLoop,
-        streams: RandomStreams,
-        plan: Plan,
-        hosts: Mapping[ServerId, SimulatedHost],
-        network: SimulatedNetwork,
-        leader: Callable[[], SimulatedHost | None],
-    ) -> None:
-        self._loop = loop
-        self._draw = streams.stream("long commands")
-        self._plan = plan
-        self._hosts = hosts
-        self._network = network
-        self._leader = leader
+    def __init__(self, world: BareWorld) -> None:
+        self._world = world
+        self._loop = world.loop
+        self._plan = world.plan
+        self._draw = world.streams.stream("long commands")
         self._term = 0
         """The term in which the first command ran, or the first one since a needed transfer."""
         self._terms_with_needed_transfer: set[int] = set()
@@ -59,19 +45,19 @@ class LongCommands:
     def _start_one(self) -> None:
         if self._term in self._terms_with_needed_transfer:
             self._term = 0
-        leader = self._leader()
+        leader = self._world.leader()
         has_same_leader = leader is not None and leader.raft.current_term == self._term
         if self._plan.is_peaceful and self._term and not has_same_leader:
             raise Violation("long commands cause no election", f"the leader of term {self._term} is gone")
         if self._loop.now >= self._plan.duration_s:
             return
-        if leader is not None and all(host.node.busy.may_notify for host in self._hosts.values() if host.node):
+        if leader is not None and all(host.node.busy.may_notify for host in self._world.hosts.values() if host.node):
             self._term = self._term or leader.raft.current_term
             duration_s = uniform(self._draw, *DURATION_S)
-            first = pick(self._draw, [leader, leader, *self._hosts.values()])
+            first = pick(self._draw, [leader, leader, *self._world.hosts.values()])
             self.compute(first, duration_s)
             if first is leader and self._draw() < 0.5:
-                followers = [host for host in self._hosts.values() if host is not leader]
+                followers = [host for host in self._world.hosts.values() if host is not leader]
                 for host in followers:
                     delay_s = duration_s + uniform(self._draw, 0.0, 2 * self._plan.config.heartbeat_interval_s)
                     self._loop.call_later(delay_s, self.compute, host, duration_s * uniform(self._draw, 0.5, 1.5))
@@ -99,7 +85,7 @@ class LongCommands:
         step_s = host.node.busy.pause_s()
         if (notice := host.node.busy.notice()) is not None:
             for server in host.raft.peers:
-                self._network.send(host.server_id, server, notice)
+                self._world.network.send(host.server_id, server, notice)
             if self._draw() < LONG_CALLS:
                 step_s = uniform(self._draw, 0.0, 0.7 * GRACE_S)
         next_at = min(self._loop.now + step_s, ends_at)

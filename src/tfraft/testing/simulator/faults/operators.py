@@ -1,7 +1,7 @@
 """Operators that change the membership and transfer leadership at random times."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from functools import partial
 from typing import Final
 
@@ -16,12 +16,10 @@ from tfraft.core.requests import (
     TransferLeadership,
     UpdateServer,
 )
-from tfraft.testing.simulator.checks.request_checker import RequestChecker
-from tfraft.testing.simulator.coverage import Coverage, RareState
-from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
+from tfraft.testing.simulator.bare_world import BareWorld
+from tfraft.testing.simulator.coverage import RareState
 from tfraft.testing.simulator.membership_changes import RandomChanges
-from tfraft.testing.simulator.plan import Plan
-from tfraft.testing.simulator.random_streams import Draw, RandomStreams, exponential, pick
+from tfraft.testing.simulator.random_streams import Draw, exponential, pick
 from tfraft.testing.simulator.simulated_host import SimulatedHost
 
 MAX_VOTERS: Final = 7
@@ -42,29 +40,18 @@ REPEAT_PROBABILITY: Final = 0.3
 class PeriodicOperator(ABC):
     """Sends requests to the leader at random times, and sometimes immediately after an election."""
 
-    def __init__(
-        self,
-        loop: VirtualLoop,
-        plan: Plan,
-        every_s: float | None,
-        when: Draw,
-        early: Draw,
-        request_checker: RequestChecker,
-        leader: Callable[[], SimulatedHost | None],
-    ) -> None:
-        self._loop = loop
-        self._plan = plan
+    def __init__(self, world: BareWorld, every_s: float | None, when: Draw, early: Draw) -> None:
+        self._world = world
+        self._loop = world.loop
         self._every_s = every_s
         self._when = when
         self._early = early
-        self._request_checker = request_checker
-        self._leader = leader
         self._stopped = False
 
     def begin(self) -> None:
         """Start sending requests, if the plan includes them."""
         if self._every_s is not None:
-            at_s = self._plan.near_a_burst(self._loop.now + exponential(self._when, self._every_s), self._when)
+            at_s = self._world.plan.near_a_burst(self._loop.now + exponential(self._when, self._every_s), self._when)
             self._loop.call_at(at_s, self._send_periodically)
 
     def stop(self) -> None:
@@ -82,7 +69,7 @@ class PeriodicOperator(ABC):
             self.begin()
 
     def _send_now(self) -> None:
-        leader = self._leader()
+        leader = self._world.leader()
         if leader is not None and not self._stopped:
             self._send_to(leader)
 
@@ -94,37 +81,26 @@ class PeriodicOperator(ABC):
 class MembershipOperator(PeriodicOperator):
     """Requests membership changes from the current leader."""
 
-    def __init__(
-        self,
-        loop: VirtualLoop,
-        streams: RandomStreams,
-        plan: Plan,
-        hosts: Mapping[ServerId, SimulatedHost],
-        request_checker: RequestChecker,
-        leader: Callable[[], SimulatedHost | None],
-        new_host: Callable[[], SimulatedHost],
-        coverage: Coverage,
-    ) -> None:
+    def __init__(self, world: BareWorld, new_host: Callable[[], SimulatedHost]) -> None:
+        streams = world.streams
         when = streams.stream("operator", "when")
         early = streams.stream("operator", "hurry")
-        super().__init__(loop, plan, plan.change_every_s, when, early, request_checker, leader)
+        super().__init__(world, world.plan.change_every_s, when, early)
         self._what = streams.stream("operator", "what")
         self._second = streams.stream("operator", "twice")
         self._repeat = streams.stream("operator", "again")
         self._stop_stream = streams.stream("operator", "switch off")
-        self._hosts = hosts
         self._new_host = new_host
-        self._coverage = coverage
-        self._changes = RandomChanges(self._what, plan.fewest_voters, MAX_VOTERS, self._newcomer)
+        self._changes = RandomChanges(self._what, world.plan.fewest_voters, MAX_VOTERS, self._newcomer)
 
     def add_slow_server(self) -> None:
         """Add a new server that does not answer at first, if the plan has changes and the cluster is not too large."""
-        leader = self._leader()
+        leader = self._world.leader()
         if self._every_s is None or leader is None or len(leader.raft.configuration.members) >= MAX_VOTERS:
             return
-        host = self._hosts[self._newcomer()]
+        host = self._world.hosts[self._newcomer()]
         host.pause()
-        self._loop.call_later(exponential(self._what, 2 * self._plan.config.election_timeout_s), host.resume)
+        self._loop.call_later(exponential(self._what, 2 * self._world.plan.config.election_timeout_s), host.resume)
         self._send_change(AddServer(host.server_id, host.server_id))
 
     def _send_to(self, leader: SimulatedHost) -> None:
@@ -133,7 +109,7 @@ class MembershipOperator(PeriodicOperator):
         if self._second() < SECOND_PROBABILITY:
             self._loop.call_later(self._second() * SECOND_WITHIN_S, self._send_change, self._draw_request(leader))
         if self._repeat() < REPEAT_PROBABILITY:
-            delay_s = exponential(self._repeat, self._plan.config.election_timeout_s)
+            delay_s = exponential(self._repeat, self._world.plan.config.election_timeout_s)
             self._loop.call_later(delay_s, self._send_change, request)
 
     def _draw_request(self, leader: SimulatedHost) -> MembershipChange:
@@ -141,21 +117,21 @@ class MembershipOperator(PeriodicOperator):
         return self._changes.next(raft.configuration, raft.configuration_index, leader.server_id)
 
     def _send_change(self, request: MembershipChange) -> None:
-        leader = self._leader()
+        leader = self._world.leader()
         if leader is not None and not self._stopped:
-            self._request_checker.send(leader, request, partial(self._answered, request))
+            self._world.request_checker.send(leader, request, partial(self._answered, request))
 
     def _newcomer(self) -> ServerId:
         """A new server, or one that is running but was never added."""
-        free = [name for name, host in self._hosts.items() if host.running and self._is_unused(name)]
-        if free and (len(self._hosts) >= MAX_HOSTS or self._what() < 0.5):
+        free = [name for name, host in self._world.hosts.items() if host.running and self._is_unused(name)]
+        if free and (len(self._world.hosts) >= MAX_HOSTS or self._what() < 0.5):
             return pick(self._what, free)
         host = self._new_host()
         host.start()
         return host.server_id
 
     def _is_unused(self, server: ServerId) -> bool:
-        leader = self._leader()
+        leader = self._world.leader()
         if leader is None:
             return True
         configuration = leader.raft.configuration
@@ -164,17 +140,17 @@ class MembershipOperator(PeriodicOperator):
     def _answered(self, request: MembershipChange, answer: Answer) -> None:
         done = answer.status is AnswerStatus.OK
         if answer.status is AnswerStatus.REFUSED:
-            self._coverage[RareState.CHANGE_REFUSED] += 1
+            self._world.coverage[RareState.CHANGE_REFUSED] += 1
         match request:
             case AddServer(learner=learner):
                 state = RareState.LEARNER_ADDED if learner else RareState.SERVER_ADDED
                 if done:
-                    self._coverage[state] += 1
+                    self._world.coverage[state] += 1
             case RemoveServer(old_server=server):
                 if done:
-                    self._coverage[RareState.SERVER_REMOVED] += 1
+                    self._world.coverage[RareState.SERVER_REMOVED] += 1
                 if done and self._stop_stream() < STOP_PROBABILITY:
-                    self._loop.call_later(self._stop_stream(), self._hosts[server].shutdown.begin)
+                    self._loop.call_later(self._stop_stream(), self._world.hosts[server].shutdown.begin)
             case ChangeServers() | UpdateServer():
                 pass
 
@@ -182,24 +158,13 @@ class MembershipOperator(PeriodicOperator):
 class TransferOperator(PeriodicOperator):
     """Requests leadership transfers (§3.10)."""
 
-    def __init__(
-        self,
-        loop: VirtualLoop,
-        streams: RandomStreams,
-        plan: Plan,
-        hosts: Mapping[ServerId, SimulatedHost],
-        request_checker: RequestChecker,
-        leader: Callable[[], SimulatedHost | None],
-    ) -> None:
-        self._draw = streams.stream("mover")
-        super().__init__(
-            loop, plan, plan.transfer_every_s, self._draw, streams.stream("mover", "hurry"), request_checker, leader
-        )
-        self._hosts = hosts
+    def __init__(self, world: BareWorld) -> None:
+        self._draw = world.streams.stream("mover")
+        super().__init__(world, world.plan.transfer_every_s, self._draw, world.streams.stream("mover", "hurry"))
 
     def _send_to(self, leader: SimulatedHost) -> None:
         voters = leader.raft.configuration.ids
         target = "" if self._draw() < 0.3 or not voters else pick(self._draw, voters)
         if self._draw() < 0.05:
-            target = pick(self._draw, list(self._hosts))
-        self._request_checker.send(leader, TransferLeadership(target), lambda answer: None)
+            target = pick(self._draw, list(self._world.hosts))
+        self._world.request_checker.send(leader, TransferLeadership(target), lambda answer: None)
