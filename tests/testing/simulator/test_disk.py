@@ -83,7 +83,7 @@ def test_disk_remembers_votes_by_term() -> None:
 def test_crash_keeps_or_loses_the_complete_save_in_progress(survives: float, kept: bool) -> None:
     machine = Machine(survives)
     machine.save(Save(5, "s1", 1, entries(5)))
-    assert machine.state.crash()
+    machine.state.crash()
     machine.loop.run(until=1.0)
     assert machine.results == []
     assert (machine.state.load() == Saved(5, "s1", entries=entries(5))) is kept
@@ -94,7 +94,7 @@ def test_crash_loses_no_acknowledged_save() -> None:
     machine = Machine(survives=0.9)
     machine.save(Save(5, "s1"))
     machine.loop.run(until=1.0)
-    assert not machine.state.crash()
+    machine.state.crash()
     assert machine.state.load() == Saved(5, "s1")
 
 

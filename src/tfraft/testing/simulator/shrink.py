@@ -83,7 +83,7 @@ def shrink(plan: Plan, report: SeedResult, runs: int = RUNS) -> Shrunk:
 
 
 class _Search:
-    """The smallest plan so far that keep_if_failing the rule, and the report of its run."""
+    """The smallest plan so far that breaks the rule, and the report of its run."""
 
     def __init__(self, plan: Plan, report: SeedResult, runs: int) -> None:
         assert report.violation is not None

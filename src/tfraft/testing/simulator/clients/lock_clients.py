@@ -74,7 +74,7 @@ class LockClient(LeaseHolder):
             raise result
         if isinstance(result, list):
             check_fencing(result[0], value)
-            self.done["fenced write"] += 1
+            self.successes += 1
 
 
 def check_fencing(before: bytes | None, written: bytes) -> None:

@@ -66,7 +66,7 @@ class MigratingClient(PythonClient):
         result = await self._settle("a call that needs a migration", call, TIMEOUT_S)
         if isinstance(result, bytes):
             result = msgspec.json.decode(result)
-            self.done["migration"] += 1
+            self.successes += 1
         has_run = not isinstance(result, TfRaftError) or str(result).startswith("RAISED")
         if has_run and result not in allowed:
             raise Violation(SAME_AS_PYTHON, f"the shop has {result!r} instead of {allowed[0]!r}")

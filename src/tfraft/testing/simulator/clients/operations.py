@@ -53,11 +53,6 @@ class ClientOperation:
     """Whether the `scripts` are sent in a TF.EACH, a batch of independent commands, instead of a transaction."""
 
     @property
-    def name(self) -> str:
-        """The name of the first command."""
-        return self.commands[0][0].decode()
-
-    @property
     def is_read(self) -> bool:
         """Whether it only reads."""
         return all(words[0] in READS for words in self.commands)

@@ -21,8 +21,8 @@ class SimulatedClient:
     """Sends random requests from the start of the run until `stop`."""
 
     def __init__(self, world: BareWorld, name: str, new_operation: Callable[[Draw, bytes], ClientOperation]) -> None:
-        self.done: dict[str, int] = {}
-        """The number of successful operations by name."""
+        self.successes = 0
+        """The number of successful operations."""
         self._world = world
         self._sender = RequestSender(world, name, world.plan.patience_s)
         self._new_operation = new_operation
@@ -55,14 +55,14 @@ class SimulatedClient:
 
         def on_end(outcome: AttemptOutcome, hint: ServerId) -> None:
             if outcome is AttemptOutcome.DONE:
-                self._succeeded(operation)
+                self._succeeded()
             else:
                 self._failed(hint, self._next)
 
         self._sender.execute(self._target, operation, on_end)
 
-    def _succeeded(self, operation: ClientOperation) -> None:
-        self.done[operation.name] = self.done.get(operation.name, 0) + 1
+    def _succeeded(self) -> None:
+        self.successes += 1
         self._failures = 0
         self._pause(self._world.plan.think_time_s, self._next)
 

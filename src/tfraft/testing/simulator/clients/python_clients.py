@@ -7,7 +7,6 @@ identifies each write (see `write_ledger.py`).
 
 import asyncio
 from abc import ABC, abstractmethod
-from collections import Counter
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from functools import partial
 from math import inf
@@ -97,8 +96,8 @@ class PythonClient(ABC):
     """A simulated program that uses an `AsyncClient` of its own. Subclasses define `main`."""
 
     def __init__(self, world: BareWorld, name: str) -> None:
-        self.done: Counter[str] = Counter()
-        """The number of successful calls by kind."""
+        self.successes = 0
+        """The number of successful calls."""
         self._name = name
         self._world = world
         self._draw = world.streams.stream("python", name)

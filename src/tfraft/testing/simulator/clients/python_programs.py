@@ -162,7 +162,7 @@ class PythonPrograms(PythonClient):
         if step.words[0].startswith(b"EVALMETHOD"):
             result = result_of_method(result)
         self._world.history.complete(step.operation, result)
-        self.done[step.words[0].decode()] += 1
+        self.successes += 1
 
     # --- Concurrent calls ---
 
@@ -218,7 +218,7 @@ class PythonPrograms(PythonClient):
                 answered.append((step.words, result))
         check_order([words for words, _ in answered], [result for _, result in answered])
         if not any(isinstance(result, TfRaftError) for result in results):
-            self.done["pipeline"] += 1
+            self.successes += 1
 
     # --- Transactions ---
 
@@ -250,7 +250,7 @@ class PythonPrograms(PythonClient):
         result = await self._settle("a transaction", call, client.settings.timeout_s, wait_s=TIMEOUT_S)
         self._record_write(value, result)
         if not isinstance(result, TfRaftError):
-            self.done["transaction"] += 1
+            self.successes += 1
 
     # --- Idempotency keys ---
 
@@ -282,7 +282,7 @@ class PythonPrograms(PythonClient):
         uncertain = [result for result in results if isinstance(result, OutcomeUnknown | ResultUnknown)]
         if answered:
             self._record_write(step.value, answered[0])
-            self.done["once"] += 1
+            self.successes += 1
         elif uncertain:
             self._record_write(step.value, uncertain[0])
         else:

@@ -92,4 +92,4 @@ class PythonWorkers(PythonClient):
         result = await self._settle("a blocking pop", pop(QUEUE, wait_s), timeout_s, wait_s + 0.5)
         if isinstance(result, tuple):
             self._taken.append(result[1])
-            self.done["BLPOP"] += 1
+            self.successes += 1

@@ -189,7 +189,7 @@ class QueueClient(RedisClient):
 
         def on_reply(received: list[bytes]) -> None:
             if isinstance(replies.parse(received[0]), int):
-                self._count_success("RPUSH")
+                self.successes += 1
                 for name in names:
                     self.jobs.by_name[name].added_at = self._loop.now
             self._think()
@@ -228,7 +228,7 @@ class QueueClient(RedisClient):
                 case None if keys[0] in QUEUES:
                     self.jobs.timeouts.append((sent_at, self._loop.now))
                 case [_, bytes() as job] | [_, [bytes() as job]]:
-                    self._count_success("BLPOP")
+                    self.successes += 1
                     assert self._host is not None, "a reply comes from a server"
                     confirmation = Confirmation(self._host, self._life, self._loop, self._log_time_ms, sent_ms)
                     self.jobs.take(job, sent_at, confirmation.may_be_late)
@@ -240,6 +240,3 @@ class QueueClient(RedisClient):
         self._send([command], on_reply, wait_s=float(timeout))
         if self._step is not None and self._draw() < DISCONNECT_PROBABILITY:
             self._loop.call_later(exponential(self._draw, float(timeout) / 2), self._give_up, self._step)
-
-    def _count_success(self, name: str) -> None:
-        self.done[name] = self.done.get(name, 0) + 1

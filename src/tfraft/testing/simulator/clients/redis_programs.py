@@ -196,7 +196,7 @@ class RedisProgram(RedisClient):
     def _check(self, received: list[bytes]) -> None:
         actions = list(self._open)
         self._open = ()
-        self.done["SET"] = self.done.get("SET", 0) + self._outcomes.check(actions, received)
+        self.successes += self._outcomes.check(actions, received)
 
     def _is_failure(self, reply: bytes) -> bool:
         """`Outcomes` decides whether the state of a session explains an ERR."""

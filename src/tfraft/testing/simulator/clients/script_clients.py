@@ -97,4 +97,4 @@ class ScriptClient(RedisClient):
             self._record_reply(operation, count, received[-1])
             self._think()
 
-        self._send([(b"MULTI",), count, _EXPAND, *more, (b"DEL", BALLAST), (b"EXEC",)], on_replies, operation)
+        self._send([(b"MULTI",), count, _EXPAND, *more, (b"DEL", BALLAST), (b"EXEC",)], on_replies)

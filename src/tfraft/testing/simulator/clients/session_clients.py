@@ -76,7 +76,7 @@ class SessionClient(SimulatedClient):
         match answer.status:
             case AnswerStatus.OK:
                 self._sender.complete(write.operation, write.number, AttemptOutcome.DONE, answer)
-                self._succeeded(write.operation)
+                self._succeeded()
             case AnswerStatus.SESSION_EXPIRED | AnswerStatus.REFUSED:
                 self._client_id = 0
                 self._give_up(write, answer)

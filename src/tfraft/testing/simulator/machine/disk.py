@@ -252,14 +252,12 @@ class SimulatedState:
             self._begin()
         self._run("saved" if isinstance(work, Save) else "trimmed", on_saved, None)
 
-    def crash(self) -> bool:
-        """Lose the operations in progress from a random point on. Returns whether there were any."""
-        was_under_way = bool(self._under_way)
+    def crash(self) -> None:
+        """Lose the operations in progress from a random point on."""
         while self._under_way and self._survives() < KEPT_IN_A_CRASH:
             self._disk.take(self._under_way.popleft()[0])
         self._under_way.clear()
         self.close()
-        return was_under_way
 
     def repaired(self) -> None:
         """Record that the lost data are restored."""

@@ -70,11 +70,6 @@ class VirtualWorker:
         self._tasks: deque[Task] = deque()
         self._timer: Timer | None = None
 
-    @property
-    def busy(self) -> bool:
-        """Whether an operation is in progress."""
-        return bool(self._tasks)
-
     def submit[T](self, work: Callable[[], T], on_done: Callable[[T], None], afterwards: Work = do_nothing) -> None:
         """See `TaskRunner`."""
         self._tasks.append(Task(self.kind, work, on_done, afterwards))

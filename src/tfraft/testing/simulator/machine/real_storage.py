@@ -154,12 +154,10 @@ class RealState:
         self._log.repaired()
         self._disk.repairing = False
 
-    def crash(self) -> bool:
-        """Interrupt the operations in progress, with or without a power failure. Returns whether there were any."""
-        was_under_way = self._worker.busy
+    def crash(self) -> None:
+        """Interrupt the operations in progress, with or without a power failure."""
         self._worker.crash(self._draw)
         self._device.files.crash(pick(self._draw, list(CrashMode)), self._draw)
-        return was_under_way
 
     def close(self) -> None:
         """Complete the operations in progress. The files do not change afterwards."""
