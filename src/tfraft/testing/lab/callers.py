@@ -13,6 +13,7 @@ from tfraft.core.requests import (
     MembershipChange,
     RemoveServer,
     TransferLeadership,
+    Witness,
 )
 from tfraft.support.record import record
 from tfraft.testing.lab.observer import Observer
@@ -78,12 +79,13 @@ class Callers(Observer, ABC):
         handle: str,
         consistency: Consistency = Consistency.LINEARIZABLE,
         max_staleness_s: float = 0.0,
+        witness: Witness | None = None,
     ) -> str:
         """Send a read to a server. Returns the handle."""
         self._ask(name, handle)
         if consistency is Consistency.STALE:
             self.stale.add(handle)
-        self.raft(name).query(handle, self.clock(name), consistency, max_staleness_s)
+        self.raft(name).query(handle, self.clock(name), consistency, max_staleness_s, witness)
         self.turn(name)
         return handle
 

@@ -90,12 +90,17 @@ class Lab(Callers):
 
     def lose_disk(self, name: ServerId) -> None:
         """Crash a server, and restart it with a disk that has lost all data except the term, and has detected this."""
+        disk = self.machines[name].disk
+        self.replace_disk(name, Saved(disk.current_term, incarnation=disk.incarnation + 1, repairing=True))
+        self.restart(name)
+
+    def replace_disk(self, name: ServerId, disk: Saved) -> None:
+        """Crash a server, and give it this disk without a snapshot."""
         self.crash(name)
         machine = self.machines[name]
         self.lost.append((name, Machine(machine.disk, None, machine.latest)))
-        machine.disk = Saved(machine.disk.current_term, incarnation=machine.disk.incarnation + 1, repairing=True)
+        machine.disk = disk
         machine.latest = None
-        self.restart(name)
 
     def restart(self, name: ServerId) -> None:
         """Start a server from its disk."""
@@ -242,10 +247,6 @@ class Lab(Callers):
         for packet in packets:
             self.packets.remove(packet)
 
-    def duplicate(self, *packets: Packet) -> None:
-        """Append copies of these messages to those in transit."""
-        self.packets.extend(packets)
-
     def partition(self, *groups: Iterable[ServerId]) -> None:
         """Cut all links between servers of different groups, and drop the messages in transit on them."""
         members = [set(group) for group in groups]
@@ -255,11 +256,7 @@ class Lab(Callers):
             for other in self.machines
             if not any(one in group and other in group for group in members)
         }
-        in_transit = self.packets
-        self.packets = []
-        for packet in in_transit:
-            if self.passes(packet):
-                self.packets.append(packet)
+        self.packets = [packet for packet in self.packets if self.passes(packet)]
 
     def _send(self, packet: Packet) -> None:
         if self.passes(packet):
@@ -334,19 +331,6 @@ class Lab(Callers):
             self.time_out(name)
             self.deliver_all()
         raise NoEnd
-
-    def settle_down(self) -> None:
-        """End all faults: start all servers, restore disks and links, and run until all requests are answered."""
-        self.heal()
-        for name, machine in self.machines.items():
-            machine.slow_disk = False
-            if machine.raft is None:
-                self.restart(name)
-            else:
-                self.write_pieces(name)
-                if machine.writing is not None:
-                    self.save(name)
-        self.run(10 * self.config.election_timeout_s)
 
     @property
     def leaders(self) -> list[ServerId]:
