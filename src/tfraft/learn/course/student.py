@@ -80,6 +80,8 @@ class Mistake:
     advice: str = ""
     is_fatal: bool = False
     """Whether the check cannot go on, because the code hangs or cannot be started. Then no scene has a result."""
+    exit_code: int | None = None
+    """Only for a node that is a program: the exit code of a process that has ended instead of answering."""
 
 
 class Broken(Exception):

@@ -47,7 +47,9 @@ def read_history(
             raise SettingError("--keys is for histories of Jepsen. In this format, each command names its key")
         operations = list(json_lines.operations_in(text.encode().split(b"\n")))
         _check_has_replies(operations)
-    except ValueError as error:  # A SettingError from above, or a file in another encoding.
+    except SettingError as error:
+        raise SettingError(f"{path}: {error.reason}", remedy=error.remedy) from None
+    except ValueError as error:  # A file in another encoding.
         raise SettingError(f"{path}: {error}") from None
     return Recording(sorted(operations, key=lambda operation: operation.invoked_at))
 

@@ -22,7 +22,7 @@ _NO_MEMORY: Final = re.compile(
     r"|Last few GCs|Fatal \w+ OOM|bad_alloc|allocation (of \d+ bytes )?failed",
     re.IGNORECASE,
 )
-_KILLED: Final = "it has ended with exit code -9 "
+_KILLED: Final = -9
 """The system sends SIGKILL to a process that has used up its CPU time."""
 _RUNS_NODE_JS: Final = re.compile(r"(/.*/)?(node|nodejs|npm|npx|tsc|tsx|ts-node)")
 
@@ -74,7 +74,7 @@ class LimitedProgram:
                 return self._program.call(server_id, now_ms, function, *arguments)
             except Broken as broken:
                 mistake = broken.mistake
-        if mistake.rule == IS_FAST_ENOUGH or mistake.facts.startswith(_KILLED):
+        if mistake.rule == IS_FAST_ENOUGH or mistake.exit_code == _KILLED:
             os._exit(TOO_SLOW)
         if _NO_MEMORY.search(mistake.facts + printed.getvalue()):
             if mistake.rule == STARTS:

@@ -402,7 +402,7 @@ class CommandProgram:
             mistake = Mistake(ANSWERS_EACH_EVENT, f"it has {self._hang} at {where}", advice=advice)
         elif not line:
             how = "closed its output" if code is None else f"ended with exit code {code}"
-            mistake = Mistake(KEEPS_RUNNING, f"it has {how} at {where}{crash_reason(printed)}")
+            mistake = Mistake(KEEPS_RUNNING, f"it has {how} at {where}{crash_reason(printed)}", exit_code=code)
         elif len(line) == MAX_LINE_BYTES:
             mistake = Mistake(SPEAKS_PROTOCOL, f"its answer to {where} has more than {MAX_LINE_BYTES:,} bytes")
         elif isinstance(error, WrongUse | msgspec.ValidationError) and '"id"' in text:
