@@ -75,7 +75,7 @@ def check_apart(
         if report.exists():
             return msgspec.json.decode(report.read_bytes(), type=Report)
         if code == TOO_SLOW:
-            return _stopped_report(step, seeds, "code that is too slow", too_slow(time_limit_s))
+            return stopped_report(step, seeds, too_slow(time_limit_s), "code that is too slow")
         # A traceback through this module is a bug of the check, not a mistake of the student.
         assert code == HANGS or "check_process.py" not in _text(errors), _text(errors)
         return ended_report(step, path, seeds, _text(stacks) if code == HANGS else "", code)
@@ -123,10 +123,11 @@ def ended_report(step: AnyStep, path: Path, seeds: int, stopped: str, code: int)
     advice = "Is there an endless loop, a sleep or an input()?"
     line = None if frame is None else int(frame[1])
     mistake = Mistake(ENDS, facts, line, advice=advice if stopped else "", is_fatal=True)
-    return _stopped_report(step, seeds, "a function that does not return", mistake)
+    return stopped_report(step, seeds, mistake, "a function that does not return")
 
 
-def _stopped_report(step: AnyStep, seeds: int, title: str, mistake: Mistake) -> Report:
+def stopped_report(step: AnyStep, seeds: int, mistake: Mistake, title: str = "") -> Report:
+    """The report of a check that this mistake has ended, so that all scenes count as failed."""
     titles = [scene.title for scene in step.scenes]
     failure = FailedRun(title, [], mistake)
     return Report(passed=[], failed=titles, seeds=0, wanted_seeds=seeds, failure=failure, broken_rules=(mistake.rule,))

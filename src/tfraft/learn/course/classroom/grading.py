@@ -11,7 +11,7 @@ from typing import Final
 
 import msgspec
 
-from tfraft.learn.course.check_process import NEVER_RETURNS, too_slow
+from tfraft.learn.course.check_process import NEVER_RETURNS, stopped_report, too_slow
 from tfraft.learn.course.classroom.exports import StudentUpload
 from tfraft.learn.course.classroom.programs import language_in, read_program
 from tfraft.learn.course.classroom.sandbox import ConfinedProcesses, Confinement
@@ -152,15 +152,7 @@ def _report(assignment: Assignment, confinement: Confinement, processes: Confine
 
 
 def _failed(settings: GradingSettings, mistake: Mistake) -> Report:
-    titles = [scene.title for scene in step_named(settings.step, settings.snapshots).scenes]
-    return Report(
-        passed=[],
-        failed=titles,
-        seeds=0,
-        wanted_seeds=settings.seeds,
-        failure=FailedRun("", [], mistake),
-        broken_rules=(mistake.rule,),
-    )
+    return stopped_report(step_named(settings.step, settings.snapshots), settings.seeds, mistake)
 
 
 def _with_hidden_state(report: Report) -> Report:
