@@ -44,8 +44,7 @@ def a_voter_restarts(cluster: ScriptedCluster) -> None:
 @script()
 def entries_are_replaced_and_read_again(cluster: ScriptedCluster) -> None:
     """s1 has three entries that no other server has. One entry replaces them, and s1 restarts."""
-    cluster.elect("s1")
-    cluster.settle()
+    cluster.establish_leader("s1")
     cluster.partition("s1", "s2 s3")
     cluster.write_many("s1", 3)
     cluster.elect("s2")
@@ -59,8 +58,7 @@ def entries_are_replaced_and_read_again(cluster: ScriptedCluster) -> None:
 @script()
 def a_term_comes_with_its_entries(cluster: ScriptedCluster) -> None:
     """s3 has missed the election, and learns of the new term with the first entry of the new leader."""
-    cluster.elect("s1")
-    cluster.settle()
+    cluster.establish_leader("s1")
     cluster.crash("s1")
     cluster.start("s1")
     with cluster.drop_messages("s2", "s3"):

@@ -20,8 +20,7 @@ correct_query = reads.query
 def a_slow_leader_is_cut_off(cluster: ScriptedCluster) -> None:
     """The clocks of the other servers are faster, so that their election timeouts end earlier."""
     leader = cluster.slowest_server()
-    cluster.elect(leader)
-    cluster.settle()
+    cluster.establish_leader(leader)
     with cluster.drop_messages(leader):
         keep_reading(cluster, leader)
 
@@ -29,8 +28,7 @@ def a_slow_leader_is_cut_off(cluster: ScriptedCluster) -> None:
 @script(lease_reads=True, clock_drift_bound=1.05)
 def replies_to_a_leader_are_late(cluster: ScriptedCluster) -> None:
     """Each reply takes half a second, and no more messages from the leader arrive."""
-    cluster.elect("s1")
-    cluster.settle()
+    cluster.establish_leader("s1")
     with cluster.delay_messages("s2", "s1", 0.5), cluster.delay_messages("s3", "s1", 0.5):
         cluster.settle(1.0)
         with cluster.drop_messages("s1"):
@@ -40,8 +38,7 @@ def replies_to_a_leader_are_late(cluster: ScriptedCluster) -> None:
 @script(lease_reads=True)
 def a_leader_hands_over(cluster: ScriptedCluster) -> None:
     """During a transfer to the next leader, clients read from the old one."""
-    cluster.elect("s1")
-    cluster.settle()
+    cluster.establish_leader("s1")
     cluster.request("s1", TransferLeadership("s2"))
     for _ in range(40):
         cluster.read("s1", Consistency.LEASE)
@@ -60,8 +57,7 @@ def a_new_leader_has_an_old_commit_index(cluster: ScriptedCluster) -> None:
 @script(lease_reads=True)
 def a_leader_is_paused(cluster: ScriptedCluster) -> None:
     """During a pause of the leader, another one is elected and writes. After the pause, the old one gets a read."""
-    cluster.elect("s1")
-    cluster.settle()
+    cluster.establish_leader("s1")
     cluster.pause("s1")
     cluster.read("s1", Consistency.LEASE)
     cluster.elect("s2")

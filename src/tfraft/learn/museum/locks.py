@@ -47,8 +47,7 @@ def write(cluster: ScriptedCluster, holder: bytes, token: int) -> None:
 @script()
 def a_holder_pauses_before_its_write(cluster: ScriptedCluster) -> None:
     """The lock expires during the pause, and the next holder writes first."""
-    cluster.elect("s1")
-    cluster.settle()
+    cluster.establish_leader("s1")
     first_token = acquire(cluster, b"first")
     cluster.settle(2 * TTL_S)
     write(cluster, b"second", acquire(cluster, b"second"))

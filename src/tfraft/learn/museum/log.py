@@ -23,8 +23,7 @@ correct_accepted = Progress.record_success
 @script(servers=5, max_batch_entries=1, max_inflight=1, pre_vote=False)
 def figure_3_7(cluster: ScriptedCluster) -> None:
     """An entry of term 1 reaches a majority in term 3, while s5 has an entry of term 2 at the same index."""
-    cluster.elect("s1")
-    cluster.settle()
+    cluster.establish_leader("s1")
     cluster.partition("s1 s2", "s3 s4 s5")
     cluster.write("s1", "of term 1")
     cluster.settle()
@@ -33,8 +32,7 @@ def figure_3_7(cluster: ScriptedCluster) -> None:
     cluster.crash("s5")
     cluster.heal()
     cluster.start("s1")
-    cluster.elect("s1")
-    cluster.settle()
+    cluster.establish_leader("s1")
 
 
 # --- Scenarios ---
@@ -43,8 +41,7 @@ def figure_3_7(cluster: ScriptedCluster) -> None:
 @script()
 def the_disk_of_a_leader_hangs(cluster: ScriptedCluster) -> None:
     """s2 stores a write, the leader s1 has not written it yet, and s3 receives nothing."""
-    cluster.elect("s1")
-    cluster.settle()
+    cluster.establish_leader("s1")
     cluster.stall_disk("s1", 0.5)
     with cluster.drop_messages("s1", "s3"):
         cluster.write("s1", "x")
@@ -70,8 +67,7 @@ def an_old_suffix_meets_a_heartbeat(cluster: ScriptedCluster) -> None:
 @script()
 def an_old_request_arrives(cluster: ScriptedCluster) -> None:
     """s2 receives the first of two entries again after it has acknowledged both. s3 receives nothing."""
-    cluster.elect("s1")
-    cluster.settle()
+    cluster.establish_leader("s1")
     with cluster.drop_messages("s1", "s3"):
         with cluster.delay_messages("s1", "s2", 0.05):
             cluster.write("s1", "1")
@@ -83,8 +79,7 @@ def an_old_request_arrives(cluster: ScriptedCluster) -> None:
 @script(servers=5)
 def logs_that_differ_in_the_middle(cluster: ScriptedCluster) -> None:
     """s5 has two entries of an old leader. s3 has two others at the same indexes, and becomes the leader."""
-    cluster.elect("s1")
-    cluster.settle()
+    cluster.establish_leader("s1")
     cluster.partition("s1 s5", "s2 s3 s4")
     cluster.write_many("s1", 3)
     cluster.crash("s1")
@@ -93,15 +88,13 @@ def logs_that_differ_in_the_middle(cluster: ScriptedCluster) -> None:
     cluster.crash("s2")
     cluster.heal()
     cluster.start("s1")
-    cluster.elect("s3")
-    cluster.settle()
+    cluster.establish_leader("s3")
 
 
 @script(servers=5)
 def an_old_acknowledgement_arrives(cluster: ScriptedCluster) -> None:
     """s3 stores an entry of s1, and replaces it for s2. Then s1 leads again, and receives the acknowledgement."""
-    cluster.elect("s1")
-    cluster.settle()
+    cluster.establish_leader("s1")
     cluster.partition("s1 s3", "s2 s4 s5")
     with cluster.delay_messages("s3", "s1", 4.0):
         cluster.write("s1", "x")
@@ -118,8 +111,7 @@ def an_old_acknowledgement_arrives(cluster: ScriptedCluster) -> None:
 @script()
 def an_answer_comes_twice(cluster: ScriptedCluster) -> None:
     """s3 answers the first entry twice, while the second one is still on its way."""
-    cluster.elect("s1")
-    cluster.settle()
+    cluster.establish_leader("s1")
     with cluster.duplicate_messages():
         cluster.write("s1", "1")
         cluster.settle(0.001)
@@ -132,8 +124,7 @@ def an_answer_comes_twice(cluster: ScriptedCluster) -> None:
 @script(servers=5)
 def a_write_is_overtaken(cluster: ScriptedCluster) -> None:
     """s3 is still writing two entries of s1 when s2 replaces them."""
-    cluster.elect("s1")
-    cluster.settle()
+    cluster.establish_leader("s1")
     cluster.partition("s1 s3", "s2 s4 s5")
     cluster.stall_disk("s3", 2.0)
     cluster.write_many("s1", 3)
@@ -146,12 +137,10 @@ def a_write_is_overtaken(cluster: ScriptedCluster) -> None:
 @script()
 def a_write_is_replaced(cluster: ScriptedCluster) -> None:
     """A client waits for a write on s1 that no other server has, while s2 leads the others."""
-    cluster.elect("s1")
-    cluster.settle()
+    cluster.establish_leader("s1")
     cluster.partition("s1", "s2 s3")
     cluster.write("s1", "lost")
-    cluster.elect("s2")
-    cluster.settle()
+    cluster.establish_leader("s2")
     cluster.heal()
     cluster.settle(0.5)
 

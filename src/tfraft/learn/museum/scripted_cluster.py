@@ -124,6 +124,11 @@ class ScriptedCluster:
         host = self.world.hosts[server]
         self.run_until(lambda: host.running and host.raft.role is Role.LEADER, f"{server} leads")
 
+    def establish_leader(self, server: ServerId) -> None:
+        """Elect `server`, and let the servers that it reaches receive the first entry of its term."""
+        self.elect(server)
+        self.settle()
+
     def end(self) -> None:
         """Repair everything, use normal election timeouts, and run all final checks."""
         self._preferred = ""
