@@ -12,12 +12,12 @@ from typing import Final
 
 import msgspec
 
-from tfraft.learn.museum.exhibit import Exhibit
+from tfraft.learn.museum.exhibit import Exhibit, Patch, apply_patches
 from tfraft.learn.museum.registry import EXHIBITS
 from tfraft.learn.museum.scripted_cluster import StoryLine
 from tfraft.node.reporting.status import Event
 from tfraft.support.record import prepare_decoding, record
-from tfraft.testing.simulator.plan import Plan, PlannedFault, draw_plan
+from tfraft.testing.simulator.plan import Plan, draw_plan
 from tfraft.testing.simulator.seeds import SeedResult, run_plan
 from tfraft.testing.simulator.shrink import shrink
 from tfraft.testing.simulator.simulated_host import SimulatedHost
@@ -119,7 +119,7 @@ def story_by_seeds(exhibit: Exhibit, seeds: Iterable[int], shrink_runs: int, tra
         with recorded_events() as lines:
             violation = run_plan(shrunk.plan, trace).violation
     assert violation is not None, "the same plan gives the same run"
-    lines += [StoryLine(at_s, sentence_of(fault)) for at_s, fault in shrunk.report.injected]
+    lines += [StoryLine(at_s, fault.sentence) for at_s, fault in shrunk.report.injected]
     with_correct_code = run_plan(shrunk.plan, Trace())
     return ExhibitResult(
         violation, in_order(lines), truth=with_correct_code.violation, runs=finding.runs, plan=shrunk.plan
@@ -155,13 +155,5 @@ def recorded_events() -> Iterator[list[StoryLine]]:
             lines.append(StoryLine(self._loop.now, event.text, event.section))
         original_on_event(self, event)
 
-    SimulatedHost._on_event = record_and_handle  # type: ignore[method-assign]
-    try:
+    with apply_patches([Patch(SimulatedHost, "_on_event", record_and_handle)]):
         yield lines
-    finally:
-        SimulatedHost._on_event = original_on_event  # type: ignore[method-assign]
-
-
-def sentence_of(fault: PlannedFault) -> str:
-    """A fault as a sentence."""
-    return f"fault: {fault.kind}, {' '.join(fault.targets)}, for {fault.duration_s:.2f} s"

@@ -95,8 +95,7 @@ class BareWorld:
         """Note a fault that begins now."""
         self.excuses.record_trouble()
         text = f"{fault.kind} {','.join(fault.targets)} {fault.duration_s:.3f} s"
-        sentence = f"fault: {fault.kind}, {' '.join(fault.targets)}, for {fault.duration_s:.2f} s"
-        self.trace.note(self.loop.now, text, sentence=sentence)
+        self.trace.note(self.loop.now, text, sentence=fault.sentence)
 
 
 def recode(message: Message) -> Message:
