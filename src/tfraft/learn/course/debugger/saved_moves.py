@@ -39,11 +39,11 @@ def read_moves(path: Path) -> MovesFile:
     except OSError as error:
         raise SettingError(f"{path} cannot be read: {error.strerror or error}") from None
     text = data.decode(json.detect_encoding(data), errors="replace")
-    remedy = "(“Save moves” in tf-raft learn debug node writes one)"
+    remedy = "“Save moves” in tf-raft learn debug node writes one"
     if not text.strip():
-        raise SettingError(f"{path} is empty, and no file of moves   {remedy}")
+        raise SettingError(f"{path} is empty, and no file of moves", remedy=remedy)
     if '"tf-raft moves' not in text:
-        raise SettingError(f"{path} is no file of moves: it lacks the format {_FORMAT!r}   {remedy}")
+        raise SettingError(f"{path} is no file of moves: it lacks the format {_FORMAT!r}", remedy=remedy)
     try:
         return msgspec.json.decode(text, type=MovesFile)
     except msgspec.DecodeError as error:
