@@ -83,6 +83,11 @@ class Mistake:
     exit_code: int | None = None
     """Only for a node that is a program: the exit code of a process that has ended instead of answering."""
 
+    @property
+    def facts_with_line(self) -> str:
+        """The facts, followed by the number of the line if it is known."""
+        return f"{self.facts} (line {self.line})" if self.line else self.facts
+
 
 class Broken(Exception):
     """The student's code has broken a rule, or cannot continue."""

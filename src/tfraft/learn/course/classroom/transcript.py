@@ -69,8 +69,7 @@ class TranscriptWriter:
 
     def add_failure(self, mistake: Mistake) -> None:
         """Add a call that has raised. In the transcript, it has an empty function name."""
-        line = f" (line {mistake.line})" if mistake.line else ""
-        self.add("", mistake.rule.text, mistake.facts + line, mistake.is_fatal)
+        self.add("", mistake.rule.text, mistake.facts_with_line, mistake.is_fatal)
 
 
 class TranscriptReader:

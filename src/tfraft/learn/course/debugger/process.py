@@ -56,8 +56,7 @@ class DebuggerProcess:
                 return answer
             failure = self._result_after_exit().report.failure
         assert failure is not None
-        line = f" (line {failure.mistake.line})" if failure.mistake.line else ""
-        raise SettingError(f"Your code cannot be shown: {failure.mistake.facts}{line}")
+        raise SettingError(f"Your code cannot be shown: {failure.mistake.facts_with_line}")
 
     def close(self) -> None:
         """End the worker, also in the middle of a request."""

@@ -358,7 +358,7 @@ def _input_of(event: RunEvent) -> bytes:
 def _error_of(event: RunEvent) -> str:
     if event.call is None or not isinstance(mistake := event.call.result, Mistake):
         return ""
-    return mistake.facts + (f" (line {mistake.line})" if mistake.line else "")
+    return mistake.facts_with_line
 
 
 def _steps_of(event: RunEvent) -> Iterator[Step]:

@@ -422,8 +422,7 @@ class StudentCluster(FaultInjection, Cluster):
 def explain_broken_code(broken: Broken) -> str:
     """What is wrong with the student's code, in one line."""
     mistake = broken.mistake
-    where = "" if mistake.line is None else f" (line {mistake.line})"
-    return f"{mistake.rule.text} Your code: {mistake.facts}{where}"
+    return f"{mistake.rule.text} Your code: {mistake.facts_with_line}"
 
 
 def _log_entry(index: int, entry: Entry) -> LogEntry:
