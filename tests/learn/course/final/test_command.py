@@ -100,6 +100,10 @@ def test_failure_of_the_process_is_named(code, facts):
     assert facts in first_failure([sys.executable, "-S", "-c", ANSWERS.format(code)]).mistake.facts
 
 
+def test_mistake_has_the_exit_code_by_which_the_grader_knows_a_killed_process():
+    assert first_failure([sys.executable, "-S", "-c", ANSWERS.format("os._exit(7)")]).mistake.exit_code == 7
+
+
 def test_process_that_does_not_answer_is_ended_with_the_process_that_it_has_started(monkeypatch):
     monkeypatch.setattr(command, "ANSWER_S", 1.5)
     hangs = ANSWERS.format("answer['actions'] = [dict(type='set_timer', name='a', ms=1)]")
