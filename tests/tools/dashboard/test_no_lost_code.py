@@ -25,7 +25,7 @@ TALL = {"width": 1280, "height": 3000}
 """The editor draws only the lines that are nearly in view."""
 ALL_LINES = """() => !document.querySelector(".cm-gap")
     && [...document.querySelectorAll(".cm-line")].map((line) => line.textContent)"""
-"""For a frame after a new text or size, the editor has a gap in place of the lines that it expects to be out of view."""
+"""For a frame after a new text or size, the editor has a gap in place of the lines that seem to be out of view."""
 STORAGE = "JSON.stringify(Object.entries(localStorage).sort())"
 
 
