@@ -39,6 +39,23 @@ def test_a_declaration_gives_the_name_the_help_and_the_arity():
     assert (made.writes, made.public_flags, made.categories) == (False, ("readonly", "fast"), "@list")
 
 
+def test_a_variant_has_the_properties_of_its_sibling_unless_it_declares_its_own():
+    command = Declarations("list")
+
+    @command("LFIRST list [n]", since=3, arity=-2, max_args=2, flags="readonly", access="RO", in_resp2=AS_TWIN)
+    def lfirst(database, args):
+        """Return the first item."""
+
+    @command.like(lfirst, "LLAST list [n]", since=4, example="tasks", access="RO access")
+    def llast(database, args):
+        """Return the last item."""
+
+    _, _, made, twin = command.commands
+    assert (made.summary, made.example, made.since) == ("Return the last item.", "LLAST tasks", 4)
+    assert (made.min_args, made.max_args, made.flags, made.access) == (1, 2, ("readonly",), "RO access")
+    assert (made.in_resp2, twin.name, twin.handler) == (b"TF.LLAST", "TF.LLAST", llast)
+
+
 def test_a_declaration_needs_a_version():
     with pytest.raises(TypeError, match="since"):
         Declarations("list")("LFIRST list", arity=2, flags="readonly")

@@ -34,39 +34,20 @@ def expire(database: Database, args: list[bytes]) -> bytes:
     return _expire(database, args, b"EX")
 
 
-@command(
-    "PEXPIRE key milliseconds [NX | XX | GT | LT]",
-    since=1,
-    arity=-3,
-    flags="write fast",
-    access="RW update",
-    example="greeting 60000",
-)
+@command.like(expire, "PEXPIRE key milliseconds [NX | XX | GT | LT]", since=1, example="greeting 60000")
 def pexpire(database: Database, args: list[bytes]) -> bytes:
     """Set the time to live of a key in milliseconds. Returns 1, or 0 if nothing was changed."""
     return _expire(database, args, b"PX")
 
 
-@command(
-    "EXPIREAT key unix-time-seconds [NX | XX | GT | LT]",
-    since=1,
-    arity=-3,
-    flags="write fast",
-    access="RW update",
-    example="greeting 4102444800",
-)
+@command.like(expire, "EXPIREAT key unix-time-seconds [NX | XX | GT | LT]", since=1, example="greeting 4102444800")
 def expireat(database: Database, args: list[bytes]) -> bytes:
     """Set the time when a key expires, in seconds since 1970. Returns 1, or 0 if nothing was changed."""
     return _expire(database, args, b"EXAT")
 
 
-@command(
-    "PEXPIREAT key unix-time-milliseconds [NX | XX | GT | LT]",
-    since=1,
-    arity=-3,
-    flags="write fast",
-    access="RW update",
-    example="greeting 4102444800000",
+@command.like(
+    expire, "PEXPIREAT key unix-time-milliseconds [NX | XX | GT | LT]", since=1, example="greeting 4102444800000"
 )
 def pexpireat(database: Database, args: list[bytes]) -> bytes:
     """Set the time when a key expires, in milliseconds since 1970. Returns 1, or 0 if nothing was changed."""

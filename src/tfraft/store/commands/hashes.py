@@ -80,15 +80,7 @@ def hset(database: Database, args: list[bytes]) -> bytes:
     return replies.integer(len(fields) - size_before)
 
 
-@command(
-    "HMSET hash field value [field value …]",
-    since=1,
-    arity=-4,
-    args_step=2,
-    flags="write denyoom fast",
-    access="RW update",
-    example="user name Grace born 1906",
-)
+@command.like(hset, "HMSET hash field value [field value …]", since=1, example="user name Grace born 1906")
 def hmset(database: Database, args: list[bytes]) -> bytes:
     """Set fields of a hash, as HSET does. Returns OK."""
     hset(database, args)
@@ -179,14 +171,7 @@ def hincrby(database: Database, args: list[bytes]) -> bytes:
     return replies.integer(number)
 
 
-@command(
-    "HINCRBYFLOAT hash field increment",
-    since=1,
-    arity=4,
-    flags="write denyoom fast",
-    access="RW access update",
-    example="user height 1.75",
-)
+@command.like(hincrby, "HINCRBYFLOAT hash field increment", since=1, example="user height 1.75")
 def hincrbyfloat(database: Database, args: list[bytes]) -> bytes:
     """Add a floating-point number to a field of a hash. Returns the new value."""
     increment = to_long_double(args[3])

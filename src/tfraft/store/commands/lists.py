@@ -70,30 +70,19 @@ def lpush(database: Database, args: list[bytes]) -> bytes:
     return replies.integer(_push(database, args[1], args[2:], at_left=True))
 
 
-@command(
-    "RPUSH list item [item …]",
-    since=2,
-    arity=-3,
-    flags="write denyoom fast",
-    access="RW insert",
-    example="tasks test ship",
-)
+@command.like(lpush, "RPUSH list item [item …]", since=2, example="tasks test ship")
 def rpush(database: Database, args: list[bytes]) -> bytes:
     """Add items at the end of a list. Returns its new length."""
     return replies.integer(_push(database, args[1], args[2:], at_left=False))
 
 
-@command(
-    "LPUSHX list item [item …]", since=2, arity=-3, flags="write denyoom fast", access="RW insert", example="tasks plan"
-)
+@command.like(lpush, "LPUSHX list item [item …]", since=2, example="tasks plan")
 def lpushx(database: Database, args: list[bytes]) -> bytes:
     """The same as LPUSH, but only if the list exists. Returns its new length, or 0."""
     return replies.integer(0) if database.get(args[1]) is None else lpush(database, args)
 
 
-@command(
-    "RPUSHX list item [item …]", since=2, arity=-3, flags="write denyoom fast", access="RW insert", example="tasks rest"
-)
+@command.like(lpush, "RPUSHX list item [item …]", since=2, example="tasks rest")
 def rpushx(database: Database, args: list[bytes]) -> bytes:
     """The same as RPUSH, but only if the list exists. Returns its new length, or 0."""
     return replies.integer(0) if database.get(args[1]) is None else rpush(database, args)
@@ -131,17 +120,7 @@ def lpop(database: Database, args: list[bytes]) -> bytes:
     return _pop(database, args, at_left=True)
 
 
-@command(
-    "RPOP list [count]",
-    since=2,
-    arity=-2,
-    max_args=2,
-    flags="write fast",
-    access="RW access delete",
-    example="tasks",
-    in_resp2=AS_NULL_ARRAY,
-    in_resp2_from=2,
-)
+@command.like(lpop, "RPOP list [count]", since=2, example="tasks")
 def rpop(database: Database, args: list[bytes]) -> bytes:
     """Remove and return the last item of a list or, with a count, several."""
     return _pop(database, args, at_left=False)
@@ -493,17 +472,8 @@ def blpop(database: Database, args: list[bytes]) -> bytes:
     return _pop_any(database, args, at_left=True)
 
 
-@command(
-    "BRPOP list [list …] timeout",
-    since=2,
-    arity=-3,
-    flags="write blocking",
-    keys=ALL_BUT_LAST,
-    access="RW access delete",
-    example="urgent tasks 5",
-    in_resp2=AS_NULL_ARRAY,
-    wait=wait_for_any(ListValue.type_name),
-    taken=partial(_popped, at_left=False),
+@command.like(
+    blpop, "BRPOP list [list …] timeout", since=2, example="urgent tasks 5", taken=partial(_popped, at_left=False)
 )
 def brpop(database: Database, args: list[bytes]) -> bytes:
     """Remove the last item of the first list that exists, and return it with its key. Waits up to the

@@ -260,28 +260,13 @@ def sinter(database: Database, args: list[bytes]) -> bytes:
     return _set_reply(list(intersection(_sets_at(database, args[1:]))))
 
 
-@command(
-    "SINTERSTORE destination set [set …]",
-    since=1,
-    arity=-3,
-    flags="write denyoom expands",
-    keys=ALL_KEYS,
-    access="OW update, RO access",
-    example="shared every palette",
-)
+@command.like(sunionstore, "SINTERSTORE destination set [set …]", since=1, example="shared every palette")
 def sinterstore(database: Database, args: list[bytes]) -> bytes:
     """Store the intersection of sets. Returns its number of members."""
     return _store(database, args[1], intersection(_sets_at(database, args[2:])), b"sinterstore")
 
 
-@command(
-    "SINTERCARD numkeys set [set …] [LIMIT limit]",
-    since=1,
-    arity=-3,
-    flags="readonly movablekeys",
-    keys=COUNTED_KEYS,
-    example="2 every colours LIMIT 10",
-)
+@command.like(sunioncard, "SINTERCARD numkeys set [set …] [LIMIT limit]", since=1, example="2 every colours LIMIT 10")
 def sintercard(database: Database, args: list[bytes]) -> bytes:
     """Return the number of members in the intersection of sets, counting up to the limit."""
     return _count(database, args, intersection)
@@ -293,28 +278,13 @@ def sdiff(database: Database, args: list[bytes]) -> bytes:
     return _set_reply(list(difference(_sets_at(database, args[1:]))))
 
 
-@command(
-    "SDIFFSTORE destination set [set …]",
-    since=1,
-    arity=-3,
-    flags="write denyoom expands",
-    keys=ALL_KEYS,
-    access="OW update, RO access",
-    example="rest every palette",
-)
+@command.like(sunionstore, "SDIFFSTORE destination set [set …]", since=1, example="rest every palette")
 def sdiffstore(database: Database, args: list[bytes]) -> bytes:
     """Store the members of the first set that are in none of the others. Returns their number."""
     return _store(database, args[1], difference(_sets_at(database, args[2:])), b"sdiffstore")
 
 
-@command(
-    "SDIFFCARD numkeys set [set …] [LIMIT limit]",
-    since=2,
-    arity=-3,
-    flags="readonly movablekeys",
-    keys=COUNTED_KEYS,
-    example="2 every colours",
-)
+@command.like(sunioncard, "SDIFFCARD numkeys set [set …] [LIMIT limit]", since=2, example="2 every colours")
 def sdiffcard(database: Database, args: list[bytes]) -> bytes:
     """Return how many members of the first set are in none of the others, counting up to the limit."""
     return _count(database, args, difference)

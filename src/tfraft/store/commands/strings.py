@@ -206,14 +206,7 @@ def setex(database: Database, args: list[bytes]) -> bytes:
     return replies.OK
 
 
-@command(
-    "PSETEX key milliseconds value",
-    since=1,
-    arity=4,
-    flags="write denyoom",
-    access="OW update",
-    example="token 1500 abc",
-)
+@command.like(setex, "PSETEX key milliseconds value", since=1, example="token 1500 abc")
 def psetex(database: Database, args: list[bytes]) -> bytes:
     """Set a string with a time to live in milliseconds."""
     database.put(args[1], args[3], _deadline_in({b"PX": args[2]}, database, args))
@@ -268,16 +261,7 @@ def mset(database: Database, args: list[bytes]) -> bytes:
     return replies.OK
 
 
-@command(
-    "MSETNX key value [key value …]",
-    since=1,
-    arity=-3,
-    args_step=2,
-    flags="write denyoom",
-    keys=_KEY_VALUE_PAIRS,
-    access="OW insert",
-    example="plums 5 cherries 6",
-)
+@command.like(mset, "MSETNX key value [key value …]", since=1, access="OW insert", example="plums 5 cherries 6")
 def msetnx(database: Database, args: list[bytes]) -> bytes:
     """Set several strings if none of the keys exists. Returns 1 if they were set, else 0."""
     if any(database.get(key) is not None for key in islice(args, 1, None, 2)):
@@ -342,9 +326,7 @@ def incrby(database: Database, args: list[bytes]) -> bytes:
     return _add(database, args[1], to_integer(args[2]))
 
 
-@command(
-    "DECRBY key decrement", since=1, arity=3, flags="write denyoom fast", access="RW access update", example="apples 2"
-)
+@command.like(incrby, "DECRBY key decrement", since=1, example="apples 2")
 def decrby(database: Database, args: list[bytes]) -> bytes:
     """Subtract a number from an integer. Returns the new value."""
     decrement = to_integer(args[2])
@@ -360,14 +342,7 @@ def _add(database: Database, key: bytes, increment: int) -> bytes:
     return replies.integer(number)
 
 
-@command(
-    "INCRBYFLOAT key increment",
-    since=1,
-    arity=3,
-    flags="write denyoom fast",
-    access="RW access update",
-    example="apples 0.5",
-)
+@command.like(incrby, "INCRBYFLOAT key increment", since=1, example="apples 0.5")
 def incrbyfloat(database: Database, args: list[bytes]) -> bytes:
     """Add to a floating-point number. Returns the new value."""
     before = string_at(database, args[1])

@@ -85,15 +85,11 @@ def zunionstore(database: Database, args: list[bytes]) -> bytes:
     return store_scores(database, args[1], union(operands), b"zunionstore")
 
 
-@command(
+@command.like(
+    zunion,
     "ZINTER numkeys zset [zset …] [WEIGHTS weight [weight …]] [AGGREGATE (SUM | MIN | MAX)] [WITHSCORES]",
     since=2,
-    arity=-3,
-    flags="readonly movablekeys",
-    keys=COUNTED_KEYS,
     example="2 scores best AGGREGATE MAX",
-    in_resp2=AS_TWIN,
-    in_resp2_from=3,
 )
 def zinter(database: Database, args: list[bytes]) -> bytes:
     """Return the intersection of sorted sets. The scores of a member are added, unless AGGREGATE is given."""
@@ -101,14 +97,11 @@ def zinter(database: Database, args: list[bytes]) -> bytes:
     return _answer(database, args, operands, intersection)
 
 
-@command(
+@command.like(
+    zunionstore,
     "ZINTERSTORE destination numkeys zset [zset …] [WEIGHTS weight [weight …]] [AGGREGATE (SUM | MIN | MAX)]",
     since=2,
-    arity=-4,
-    flags="write denyoom expands movablekeys",
-    access="OW update, RO access",
     example="both 2 scores best",
-    find_keys=_destination_and_sources,
 )
 def zinterstore(database: Database, args: list[bytes]) -> bytes:
     """Store the intersection of sorted sets. Returns its number of members."""
@@ -132,31 +125,14 @@ def zintercard(database: Database, args: list[bytes]) -> bytes:
     return replies.integer(sum(1 for _ in islice(shared, operands.limit or None)))
 
 
-@command(
-    "ZDIFF numkeys zset [zset …] [WITHSCORES]",
-    since=2,
-    arity=-3,
-    flags="readonly movablekeys",
-    keys=COUNTED_KEYS,
-    example="2 scores best",
-    in_resp2=AS_TWIN,
-    in_resp2_from=3,
-)
+@command.like(zunion, "ZDIFF numkeys zset [zset …] [WITHSCORES]", since=2, example="2 scores best")
 def zdiff(database: Database, args: list[bytes]) -> bytes:
     """Return the members of the first sorted set that are in none of the others."""
     operands = _parse(database, args, count_at=1, allowed=(b"WITHSCORES",))
     return _answer(database, args, operands, difference)
 
 
-@command(
-    "ZDIFFSTORE destination numkeys zset [zset …]",
-    since=2,
-    arity=-4,
-    flags="write denyoom expands movablekeys",
-    access="OW update, RO access",
-    example="others 2 scores best",
-    find_keys=_destination_and_sources,
-)
+@command.like(zunionstore, "ZDIFFSTORE destination numkeys zset [zset …]", since=2, example="others 2 scores best")
 def zdiffstore(database: Database, args: list[bytes]) -> bytes:
     """Store the members of the first sorted set that are in none of the others. Returns their number."""
     operands = _parse(database, args, count_at=2, allowed=())

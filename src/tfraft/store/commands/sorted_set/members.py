@@ -254,16 +254,7 @@ def zrank(database: Database, args: list[bytes]) -> bytes:
     return _rank(database, args, is_reversed=False)
 
 
-@command(
-    "ZREVRANK zset member [WITHSCORE]",
-    since=2,
-    arity=-3,
-    max_args=3,
-    flags="readonly fast",
-    example="scores bob",
-    in_resp2=AS_NULL_ARRAY,
-    in_resp2_from=3,
-)
+@command.like(zrank, "ZREVRANK zset member [WITHSCORE]", since=2, example="scores bob")
 def zrevrank(database: Database, args: list[bytes]) -> bytes:
     """Return the rank of a member, from 0 for the highest score; nil if it does not exist."""
     return _rank(database, args, is_reversed=True)
@@ -367,16 +358,7 @@ def zpopmin(database: Database, args: list[bytes]) -> bytes:
     return _pop(database, args, lowest=True)
 
 
-@command(
-    "ZPOPMAX zset [count]",
-    since=2,
-    arity=-2,
-    flags="write fast",
-    access="RW access delete",
-    example="scores 2",
-    in_resp2=AS_TWIN,
-    in_resp2_from=2,
-)
+@command.like(zpopmin, "ZPOPMAX zset [count]", since=2, example="scores 2")
 def zpopmax(database: Database, args: list[bytes]) -> bytes:
     """Remove and return the members with the highest scores."""
     return _pop(database, args, lowest=False)
@@ -452,18 +434,7 @@ def bzpopmin(database: Database, args: list[bytes]) -> bytes:
     return _pop_any(database, args, lowest=True)
 
 
-@command(
-    "BZPOPMAX zset [zset …] timeout",
-    since=2,
-    arity=-3,
-    flags="write blocking fast",
-    keys=ALL_BUT_LAST,
-    access="RW access delete",
-    example="none scores 5",
-    in_resp2=AS_NULL_ARRAY,
-    wait=wait_for_any(SortedSetValue.type_name),
-    taken=_popped,
-)
+@command.like(bzpopmin, "BZPOPMAX zset [zset …] timeout", since=2, example="none scores 5")
 def bzpopmax(database: Database, args: list[bytes]) -> bytes:
     """Remove and return the member with the highest score from the first sorted set that exists. Waits for
     one, as in BLPOP."""

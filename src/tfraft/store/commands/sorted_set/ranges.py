@@ -48,42 +48,25 @@ def zrange(database: Database, args: list[bytes]) -> bytes:
     return _range(database, args, _parse_options(args[4:], is_fixed=False))
 
 
-@command(
-    "ZREVRANGE zset start stop [WITHSCORES]",
-    since=2,
-    arity=-4,
-    flags="readonly",
-    example="scores 0 2",
-    in_resp2=AS_TWIN,
-    in_resp2_from=4,
-)
+@command.like(zrange, "ZREVRANGE zset start stop [WITHSCORES]", since=2, example="scores 0 2")
 def zrevrange(database: Database, args: list[bytes]) -> bytes:
     """Return a range of ranks, with the highest score first."""
     return _range(database, args, _parse_options(args[4:], is_reversed=True))
 
 
-@command(
+@command.like(
+    zrange,
     "ZRANGEBYSCORE zset min max [WITHSCORES] [LIMIT offset count]",
     since=2,
-    arity=-4,
-    flags="readonly",
     example="scores (20 +inf LIMIT 0 10",
-    in_resp2=AS_TWIN,
-    in_resp2_from=4,
 )
 def zrangebyscore(database: Database, args: list[bytes]) -> bytes:
     """Return the members with scores in a range."""
     return _range(database, args, _parse_options(args[4:], _by_score))
 
 
-@command(
-    "ZREVRANGEBYSCORE zset max min [WITHSCORES] [LIMIT offset count]",
-    since=2,
-    arity=-4,
-    flags="readonly",
-    example="scores +inf 30",
-    in_resp2=AS_TWIN,
-    in_resp2_from=4,
+@command.like(
+    zrange, "ZREVRANGEBYSCORE zset max min [WITHSCORES] [LIMIT offset count]", since=2, example="scores +inf 30"
 )
 def zrevrangebyscore(database: Database, args: list[bytes]) -> bytes:
     """Return the members with scores in a range, with the highest score first."""
@@ -143,20 +126,13 @@ def zremrangebyrank(database: Database, args: list[bytes]) -> bytes:
     return _remove(database, args[1], _by_rank(args[2], args[3]), b"zremrangebyrank")
 
 
-@command(
-    "ZREMRANGEBYSCORE zset min max",
-    since=2,
-    arity=4,
-    flags="write",
-    access="RW delete",
-    example="scores -inf (20",
-)
+@command.like(zremrangebyrank, "ZREMRANGEBYSCORE zset min max", since=2, example="scores -inf (20")
 def zremrangebyscore(database: Database, args: list[bytes]) -> bytes:
     """Remove the members with scores in a range. Returns their number."""
     return _remove(database, args[1], _by_score(args[2], args[3]), b"zremrangebyscore")
 
 
-@command("ZREMRANGEBYLEX zset min max", since=2, arity=4, flags="write", access="RW delete", example="scores [x +")
+@command.like(zremrangebyrank, "ZREMRANGEBYLEX zset min max", since=2, example="scores [x +")
 def zremrangebylex(database: Database, args: list[bytes]) -> bytes:
     """Remove the members in a lexicographic range, if all scores are equal. Returns their number."""
     return _remove(database, args[1], _by_member(args[2], args[3]), b"zremrangebylex")

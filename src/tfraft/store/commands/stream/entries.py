@@ -311,15 +311,7 @@ def xrange(database: Database, args: list[bytes]) -> bytes:
     return _range(database, args, parse_start(args[2]), parse_end(args[3]), is_backwards=False)
 
 
-@command(
-    "XREVRANGE stream end start [COUNT count]",
-    since=2,
-    arity=-4,
-    flags="readonly",
-    example="events + - COUNT 1",
-    in_resp2=AS_NULL_ARRAY,
-    in_resp2_from=4,
-)
+@command.like(xrange, "XREVRANGE stream end start [COUNT count]", since=2, example="events + - COUNT 1")
 def xrevrange(database: Database, args: list[bytes]) -> bytes:
     """Return the entries of a stream between two IDs, the newest first. `-` and `+` are the lowest and highest ID; `(`
     excludes an ID."""
