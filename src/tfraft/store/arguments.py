@@ -1,6 +1,6 @@
 """Parsers and checks for arguments that several commands share. They raise CommandFailed with Redis's error text."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 from tfraft.store.failures import BadSyntax, CommandFailed, NotAFloat, NotAnInteger, WrongType
@@ -100,6 +100,20 @@ def option_pairs(words: list[bytes], *allowed: bytes) -> Iterator[tuple[bytes, b
         if option not in allowed or position + 1 == len(words):
             raise BadSyntax
         yield option, words[position + 1]
+
+
+def read_options(words: list[bytes], value_counts: Mapping[bytes, int]) -> Iterator[tuple[bytes, list[bytes]]]:
+    """Like `option_pairs`, for options with any number of values.
+
+    Check each value before taking the next option: as in Redis, the first mistake decides the error."""
+    position = 0
+    while position < len(words):
+        option = words[position].upper()
+        end = position + 1 + value_counts.get(option, 0)
+        if option not in value_counts or end > len(words):
+            raise BadSyntax
+        yield option, words[position + 1 : end]
+        position = end
 
 
 @record

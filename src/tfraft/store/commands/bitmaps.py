@@ -5,12 +5,11 @@ Strings are converted to large integers, whose shifts and masks are as fast as r
 
 from collections import Counter
 from functools import reduce
-from itertools import islice
 from operator import and_, or_, xor
 from typing import Final, Literal, get_args
 
 from tfraft.store import replies
-from tfraft.store.arguments import to_integer
+from tfraft.store.arguments import read_options, to_integer
 from tfraft.store.command import Declarations, KeyPositions, options_since
 from tfraft.store.commands.strings import stored_string_at, string_at
 from tfraft.store.compat import redis70
@@ -354,21 +353,16 @@ def _parse_operations(args: list[bytes]) -> list[_Operation]:
     """All operations. They are parsed before the first one is executed, so that a syntax error changes nothing."""
     operations: list[_Operation] = []
     overflow: Overflow = b"WRAP"
-    words = iter(args[2:])
-    for word in words:
-        name = word.upper()
-        arguments = list(islice(words, _ARGUMENT_COUNTS.get(name, 0)))
-        match name, arguments:
-            case b"OVERFLOW", [kind]:
-                if kind.upper() not in _OVERFLOWS:
-                    raise CommandFailed(b"ERR Invalid OVERFLOW type specified")
-                overflow = _OVERFLOWS[kind.upper()]
-            case b"GET", [kind, offset_text]:
-                operations.append(_Operation(b"GET", _field(kind, offset_text)))
-            case ((b"SET" | b"INCRBY"), [kind, offset_text, number]):
-                operations.append(_Operation(name, _field(kind, offset_text), to_integer(number), overflow))
-            case _:
-                raise BadSyntax
+    for name, values in read_options(args[2:], _ARGUMENT_COUNTS):
+        if name == b"OVERFLOW":
+            if values[0].upper() not in _OVERFLOWS:
+                raise CommandFailed(b"ERR Invalid OVERFLOW type specified")
+            overflow = _OVERFLOWS[values[0].upper()]
+        elif name == b"GET":
+            operations.append(_Operation(name, _field(*values)))
+        else:
+            kind, offset_text, number = values
+            operations.append(_Operation(name, _field(kind, offset_text), to_integer(number), overflow))
     return operations
 
 

@@ -10,16 +10,17 @@ from collections.abc import Iterator
 from typing import Final
 
 from tfraft.store import replies
-from tfraft.store.arguments import to_integer
+from tfraft.store.arguments import read_options, to_integer
 from tfraft.store.command import TWO_KEYS, Declarations
 from tfraft.store.commands.strings import string_at
-from tfraft.store.failures import BadSyntax, CommandFailed, WrongType
+from tfraft.store.failures import CommandFailed, WrongType
 from tfraft.store.state.database import Database
 from tfraft.store.types.values import MAX_VALUE_BYTES
 from tfraft.support.record import record
 
 command = Declarations("string")
 
+_OPTIONS: Final = {b"LEN": 0, b"IDX": 0, b"WITHMATCHLEN": 0, b"MINMATCHLEN": 1}
 _ROW_BYTES: Final = 64
 """Additional memory per row. A table of MAX_VALUE_BYTES takes up to 0.2 s, during which the node does nothing else."""
 
@@ -31,16 +32,6 @@ class CommonRun:
     start_a: int
     start_b: int
     length: int
-
-
-@record
-class LcsOptions:
-    """What to return: the length, the positions of runs with a minimum length, or by default the subsequence."""
-
-    length: bool
-    indexes: bool
-    with_run_length: bool
-    min_run_length: int
 
 
 @command(
@@ -58,46 +49,37 @@ def lcs(database: Database, args: list[bytes]) -> bytes:
         b = string_at(database, args[2]) or b""
     except WrongType:
         raise CommandFailed(b"ERR The specified keys must contain string values") from None
-    options = _parse_options(args[3:])
+    options, min_run_length = _parse_options(args[3:])
     if len(a) * (len(b) // 8 + _ROW_BYTES) > MAX_VALUE_BYTES:
         raise CommandFailed(b"ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")
     runs = list(common_runs(a, b))
-    if options.length:
+    if b"LEN" in options:
         return replies.integer(sum(run.length for run in runs))
-    if options.indexes:
-        return _indexes(runs, options)
+    if b"IDX" in options:
+        return _indexes(runs, min_run_length, with_run_length=b"WITHMATCHLEN" in options)
     return replies.bulk(b"".join(a[run.start_a : run.start_a + run.length] for run in reversed(runs)))
 
 
-def _parse_options(words: list[bytes]) -> LcsOptions:
-    flags: set[bytes] = set()
+def _parse_options(words: list[bytes]) -> tuple[set[bytes], int]:
+    """The names of the options, and the number after MINMATCHLEN."""
+    options: set[bytes] = set()
     min_run_length = 0
-    rest = iter(words)
-    for word in rest:
-        name = word.upper()
-        if name in (b"LEN", b"IDX", b"WITHMATCHLEN"):
-            flags.add(name)
-        elif name == b"MINMATCHLEN" and (number := next(rest, None)) is not None:
-            min_run_length = to_integer(number)
-        else:
-            raise BadSyntax
-    if {b"LEN", b"IDX"} <= flags:
+    for option, values in read_options(words, _OPTIONS):
+        options.add(option)
+        if option == b"MINMATCHLEN":
+            min_run_length = to_integer(values[0])
+    if {b"LEN", b"IDX"} <= options:
         raise CommandFailed(b"ERR If you want both the length and indexes, please just use IDX.")
-    return LcsOptions(
-        length=b"LEN" in flags,
-        indexes=b"IDX" in flags,
-        with_run_length=b"WITHMATCHLEN" in flags,
-        min_run_length=min_run_length,
-    )
+    return options, min_run_length
 
 
-def _indexes(runs: list[CommonRun], options: LcsOptions) -> bytes:
+def _indexes(runs: list[CommonRun], min_run_length: int, with_run_length: bool) -> bytes:
     """The map of all runs that are long enough, and the total length."""
     matches = []
     for run in runs:
-        if run.length >= options.min_run_length:
+        if run.length >= min_run_length:
             match = [_range(run.start_a, run.length), _range(run.start_b, run.length)]
-            if options.with_run_length:
+            if with_run_length:
                 match.append(replies.integer(run.length))
             matches.append(replies.array(match))
     length = sum(run.length for run in runs)

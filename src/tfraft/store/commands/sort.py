@@ -4,12 +4,13 @@ With BY and GET, other keys contain the weights and the results. Sorting a milli
 during which a server does nothing else.
 """
 
+from dataclasses import dataclass, field
 from functools import cache
-from itertools import islice, pairwise
+from itertools import pairwise
 from typing import Final
 
 from tfraft.store import replies
-from tfraft.store.arguments import to_double, to_integer
+from tfraft.store.arguments import read_options, to_double, to_integer
 from tfraft.store.command import Declarations, is_twin
 from tfraft.store.failures import BadSyntax, WrongType
 from tfraft.store.interruptible import allow_thread_switches
@@ -18,26 +19,25 @@ from tfraft.store.state.database import Database
 from tfraft.store.types.list_value import ListValue
 from tfraft.store.types.sorted_set_value import SortedSetValue
 from tfraft.store.types.values import HashValue, SetValue, Value
-from tfraft.support.record import record
 
 command = Declarations("key", categories="@dangerous @list @set @sortedset")
 
-_ARGUMENT_COUNTS: Final = {b"LIMIT": 2, b"GET": 1, b"BY": 1, b"STORE": 1}
+_ARGUMENT_COUNTS: Final = {b"ASC": 0, b"DESC": 0, b"ALPHA": 0, b"LIMIT": 2, b"GET": 1, b"BY": 1, b"STORE": 1}
 
 
-@record
+@dataclass(slots=True)
 class _Options:
     """`by` is the pattern of the keys with the weights; None for the members themselves. A negative `count` means all.
 
     `destination` is the key to store the result in, if any."""
 
-    is_descending: bool
-    is_alpha: bool
-    by: bytes | None
-    patterns: list[bytes]
-    start: int
-    count: int
-    destination: bytes | None
+    is_descending: bool = False
+    is_alpha: bool = False
+    by: bytes | None = None
+    patterns: list[bytes] = field(default_factory=list)
+    start: int = 0
+    count: int = -1
+    destination: bytes | None = None
 
     @property
     def keeps_order(self) -> bool:
@@ -112,41 +112,25 @@ def _sort(database: Database, args: list[bytes], may_store: bool) -> bytes:
 
 def _parse_options(words: list[bytes], may_store: bool) -> _Options:
     """If an option is repeated, the last one counts, but all GET patterns are used."""
-    is_descending = False
-    is_alpha = False
-    by = None
-    patterns: list[bytes] = []
-    start = 0
-    count = -1
-    destination = None
-    rest = iter(words)
-    for word in rest:
-        name = word.upper()
-        match name, list(islice(rest, _ARGUMENT_COUNTS.get(name, 0))):
-            case ((b"ASC" | b"DESC"), []):
-                is_descending = name == b"DESC"
-            case b"ALPHA", []:
-                is_alpha = True
-            case b"LIMIT", [start_text, count_text]:
-                start = to_integer(start_text)
-                count = to_integer(count_text)
-            case b"GET", [pattern]:
-                patterns.append(pattern)
-            case b"BY", [pattern]:
-                by = pattern
-            case b"STORE", [key] if may_store:
-                destination = key
+    options = _Options()
+    for name, values in read_options(words, _ARGUMENT_COUNTS):
+        match name:
+            case b"ASC" | b"DESC":
+                options.is_descending = name == b"DESC"
+            case b"ALPHA":
+                options.is_alpha = True
+            case b"LIMIT":
+                options.start = to_integer(values[0])
+                options.count = to_integer(values[1])
+            case b"GET":
+                options.patterns.append(values[0])
+            case b"BY":
+                options.by = values[0]
+            case b"STORE" if may_store:
+                options.destination = values[0]
             case _:
                 raise BadSyntax
-    return _Options(
-        is_descending=is_descending,
-        is_alpha=is_alpha,
-        by=by,
-        patterns=patterns,
-        start=start,
-        count=count,
-        destination=destination,
-    )
+    return options
 
 
 def _members_of(value: Value | None) -> list[bytes]:

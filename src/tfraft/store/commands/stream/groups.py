@@ -3,6 +3,7 @@
 XREADGROUP is in `reads.py`.
 """
 
+from dataclasses import dataclass
 from itertools import islice
 from typing import Final
 
@@ -17,7 +18,6 @@ from tfraft.store.state.database import Database
 from tfraft.store.types.consumer_group import UNKNOWN, ConsumerGroup, Pending
 from tfraft.store.types.stream_ids import c_string, id_reply, parse_end, parse_id, parse_start, to_id, to_id_or_limit
 from tfraft.store.types.stream_value import StreamValue
-from tfraft.support.record import record
 
 command = Declarations("stream")
 
@@ -306,7 +306,7 @@ def _pending_reply(pending: Pending, now_ms: int) -> bytes:
     return b"*4\r\n%b%b:%d\r\n:%d\r\n" % (id_reply(entry_id), replies.bulk(consumer), idle_ms, deliveries)
 
 
-@record
+@dataclass(slots=True)
 class _Claim:
     """How to claim entries. `deliveries` is the new number of deliveries, or negative to count one more."""
 
@@ -358,37 +358,31 @@ def xclaim(database: Database, args: list[bytes]) -> bytes:
 
 
 def _parse_claim(consumer: bytes, options: list[bytes], now_ms: int) -> _Claim:
-    delivered_ms = now_ms
-    deliveries = -1
-    last_id = 0
-    is_forced = False
-    only_ids = False
+    claim = _Claim(consumer, now_ms)
     position = 0
     while position < len(options):
         name = options[position].upper()
         words = options[position + 1 : position + 2]
         if name == b"FORCE":
-            is_forced = True
+            claim.is_forced = True
         elif name == b"JUSTID":
-            only_ids = True
+            claim.only_ids = True
         elif name in _NUMERIC_OPTIONS and words:
             number = to_integer(words[0], b"ERR Invalid %b option argument for XCLAIM" % name)
             if name == b"RETRYCOUNT":
-                deliveries = number
+                claim.deliveries = number
             else:
-                delivered_ms = number if name == b"TIME" else now_ms - number
+                claim.delivered_ms = number if name == b"TIME" else now_ms - number
             position += 1
         elif name == b"LASTID" and words:
-            last_id = to_id(words[0])
+            claim.last_id = to_id(words[0])
             position += 1
         else:
             raise CommandFailed(b"ERR Unrecognized XCLAIM option '%b'" % c_string(options[position]))
         position += 1
-    if not 0 <= delivered_ms <= now_ms:
-        delivered_ms = now_ms  # Clients may compute it with a clock that is ahead.
-    return _Claim(
-        consumer, delivered_ms, deliveries=deliveries, is_forced=is_forced, only_ids=only_ids, last_id=last_id
-    )
+    if not 0 <= claim.delivered_ms <= now_ms:
+        claim.delivered_ms = now_ms  # Clients may compute it with a clock that is ahead.
+    return claim
 
 
 @command(

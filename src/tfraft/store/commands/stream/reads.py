@@ -4,6 +4,7 @@ The replies in RESP3 are maps. For RESP2 clients, the twins (see `AS_TWIN` in `s
 pairs.
 """
 
+from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 from operator import length_hint
@@ -26,7 +27,6 @@ from tfraft.store.failures import BadSyntax, CommandFailed
 from tfraft.store.state.database import Database
 from tfraft.store.types.stream_ids import MAX_ID, c_string, format_id, id_reply, to_id
 from tfraft.store.types.stream_value import Entry, StreamValue, awaited_in
-from tfraft.support.record import record
 from tfraft.version import SERVED_WAITERS_SINCE
 
 command = Declarations("stream")
@@ -46,26 +46,22 @@ _MEANINGLESS: Final = (
 )
 
 
-@record
+@dataclass(slots=True)
 class StreamRead:
     """The arguments of XREAD or XREADGROUP. `timeout_ms` is None without BLOCK, and 0 means forever. `count` is None if
     there is no limit. `ids` has one word for each of the `keys`."""
 
     keys: list[bytes]
     ids: list[bytes]
-    count: int | None
-    timeout_ms: int | None
-    group: bytes | None
-    consumer: bytes
-    needs_acknowledgement: bool
+    count: int | None = None
+    timeout_ms: int | None = None
+    group: bytes | None = None
+    consumer: bytes = b""
+    needs_acknowledgement: bool = True
 
 
 def _parse_read(args: list[bytes], is_in_group: bool, as_redis70: bool = False) -> StreamRead:
-    count = None
-    timeout_ms = None
-    group = None
-    consumer = b""
-    needs_acknowledgement = True
+    request = StreamRead(keys=[], ids=[])
     words = iter(args[1:])
     for word in words:
         name = word.upper()
@@ -73,31 +69,24 @@ def _parse_read(args: list[bytes], is_in_group: bool, as_redis70: bool = False) 
         match name:
             case b"COUNT" if words_left:
                 number = to_integer(next(words))
-                count = number if number > 0 else None
+                request.count = number if number > 0 else None
             case b"BLOCK" if words_left:
-                timeout_ms = _parse_timeout(next(words))
+                request.timeout_ms = _parse_timeout(next(words))
             case b"STREAMS" if words_left:
                 if words_left % 2:
                     raise CommandFailed(redis70.UNBALANCED if as_redis70 else _UNBALANCED[is_in_group])
-                if is_in_group and group is None:
+                if is_in_group and request.group is None:
                     raise CommandFailed(b"ERR Missing GROUP option for XREADGROUP")
-                keys = list(islice(words, words_left // 2))
-                return StreamRead(
-                    keys=keys,
-                    ids=list(words),
-                    count=count,
-                    timeout_ms=timeout_ms,
-                    group=group,
-                    consumer=consumer,
-                    needs_acknowledgement=needs_acknowledgement,
-                )
+                request.keys = list(islice(words, words_left // 2))
+                request.ids = list(words)
+                return request
             case b"GROUP" if words_left >= 2:
                 _check_group_option(name, is_in_group)
-                group = next(words)
-                consumer = next(words)
+                request.group = next(words)
+                request.consumer = next(words)
             case b"NOACK":
                 _check_group_option(name, is_in_group)
-                needs_acknowledgement = False
+                request.needs_acknowledgement = False
             case _:
                 raise BadSyntax
     raise BadSyntax
