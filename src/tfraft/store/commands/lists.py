@@ -153,11 +153,7 @@ def _take(database: Database, key: bytes, count: int, at_left: bool) -> list[byt
         pieces = items.delete(max(len(items) - count, 0), len(items))
         taken = list(chain.from_iterable(pieces))
         taken.reverse()
-    event = b"lpop" if at_left else b"rpop"
-    if len(items):
-        database.put_back(key, present, event)
-    else:
-        database.remove_emptied(key, event)
+    _put_back(database, key, present, b"lpop" if at_left else b"rpop")
     return taken
 
 
