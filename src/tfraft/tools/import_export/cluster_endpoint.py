@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from itertools import batched
 from typing import Any, Final
 
 from tfraft.adapters.network.access.credentials import Credentials
@@ -100,8 +101,7 @@ class ClusterEndpoint(Endpoint):
         # The reply has four numbers for database 0, and then four for each other database, starting with its number.
         keys, expiring, _, _, *others = self.require(0, [b"TF.KEYSPACE"])
         counts = {0: KeyCount(keys, expiring)}
-        for start in range(0, len(others), 4):
-            database, keys, expiring = others[start : start + 3]
+        for database, keys, expiring, _ in batched(others, 4, strict=True):
             counts[database] = KeyCount(keys, expiring)
         return {database: count for database, count in counts.items() if count.keys}
 

@@ -17,7 +17,7 @@ from tfraft.tools.import_export.endpoint import Endpoint
 from tfraft.tools.import_export.export_marks import MarkChecker
 from tfraft.tools.import_export.local_files import InputFile
 from tfraft.tools.import_export.parts import Words, in_resp
-from tfraft.tools.import_export.transfer import BATCH_BYTES, BATCH_COMMANDS, Batch, MoveObserver, exchange
+from tfraft.tools.import_export.transfer import BATCH_COMMANDS, MoveObserver, batches_of, exchange
 
 _MAX_LINE_BYTES: Final = 4 * registry.MAX_COMMAND_BYTES
 """In a typed line, one byte can take four characters: a backslash, an x and two digits."""
@@ -41,6 +41,10 @@ class _FileWrite(NamedTuple):
     line: int
     database: int
     words: Words
+
+    @property
+    def size_bytes(self) -> int:
+        return sum(map(len, self.words))
 
 
 class CommandFile:
@@ -93,17 +97,17 @@ class CommandFile:
             for write, command in self._writes(self._commands())
             for key in _created_by(command, write.words)
         )
-        for _ in exchange(target, _batches(deletions), writes=True):
+        for _ in exchange(target, batches_of(deletions, lambda write: [write.words]), writes=True):
             pass
 
     def execute(self, target: Endpoint, total: int, observer: MoveObserver) -> int:
         """Execute the writes in order, and report each one that fails. Returns the number of successful writes."""
         done = 0
         writes = (write for write, _ in self._writes(self._commands()))
-        for lines, replies in exchange(target, _batches(writes), writes=True):
-            for line, reply in zip(lines, replies, strict=True):
+        for batch, replies in exchange(target, batches_of(writes, lambda write: [write.words]), writes=True):
+            for write, reply in zip(batch, replies, strict=True):
                 if isinstance(reply, CommandError):
-                    observer.not_carried(f"line {line}", str(reply))
+                    observer.not_carried(f"line {write.line}", str(reply))
                 else:
                     done += 1
             observer.progress("commands executed", done, total)
@@ -260,24 +264,3 @@ def _needs_its_key(name: str, words: Words) -> bool:
             return not any(word.upper() == b"MKSTREAM" for word in words[5:])
         case _:
             return False
-
-
-def _batches(writes: Iterable[_FileWrite]) -> Iterator[Batch[list[int]]]:
-    """Group the writes into batches, each with the numbers of their lines."""
-    database = 0
-    size_bytes = 0
-    commands: list[Words] = []
-    lines: list[int] = []
-    for write in writes:
-        is_full = size_bytes >= BATCH_BYTES or len(commands) >= BATCH_COMMANDS
-        if commands and (is_full or write.database != database):
-            yield database, commands, lines
-            commands = []
-            lines = []
-            size_bytes = 0
-        database = write.database
-        commands.append(write.words)
-        lines.append(write.line)
-        size_bytes += sum(map(len, write.words))
-    if commands:
-        yield database, commands, lines
