@@ -9,7 +9,7 @@ from tfraft.client.conversion import result_in, value_of, words_of
 from tfraft.client.encoded_command import prepare, prepare_transaction
 from tfraft.client.request import QueuedResult, Request
 from tfraft.client.settings import CallSettings
-from tfraft.client.typed.options import expiry, flags, numbers, seconds
+from tfraft.client.typed.options import expiry, flags, named, seconds
 from tfraft.core.requests import Consistency
 from tfraft.errors import CommandError, SettingError
 
@@ -84,7 +84,7 @@ def test_expiry_times_are_numbers_or_datetime_values() -> None:
     assert expiry(exat=moment) == ["EXAT", 1893456000]
     assert expiry(pxat=moment) == ["PXAT", 1893456000000]
     assert (expiry(exat=5), expiry(pxat=5), expiry(px=5), seconds(5)) == (["EXAT", 5], ["PXAT", 5], ["PX", 5], 5)
-    assert (flags(nx=True, xx=False), numbers(count=0, limit=None)) == (["NX"], ["COUNT", 0])
+    assert (flags(nx=True, xx=False), named(count=0, limit=None)) == (["NX"], ["COUNT", 0])
 
 
 def test_queued_result_is_available_after_it_was_sent() -> None:

@@ -5,7 +5,7 @@ from typing import Any
 
 from tfraft.client.conversion import Several, Text, each_of
 from tfraft.client.request import Request, command
-from tfraft.client.typed.options import flags, numbers
+from tfraft.client.typed.options import flags, named
 from tfraft.client.typed.return_types import as_it_is, as_value
 
 
@@ -40,7 +40,7 @@ class BlockingPopCommands[String = Any]:
         self, timeout: float, numkeys: int, *args: Text, direction: str, count: int | None = 1
     ) -> Request[list[Any] | None]:
         """Like `lmpop`, but waits for an item."""
-        return Request(["BLMPOP", timeout, numkeys, *args, direction, *numbers(count=count)], as_it_is)
+        return Request(["BLMPOP", timeout, numkeys, *args, direction, *named(count=count)], as_it_is)
 
     @command
     def bzpopmin(self, keys: Several, timeout: float = 0) -> Request[tuple[String, String, float] | None]:
@@ -64,7 +64,7 @@ class BlockingPopCommands[String = Any]:
         count: int | None = 1,
     ) -> Request[list[Any] | None]:
         """Like `zmpop`, but waits for a member."""
-        return Request(["BZMPOP", timeout, numkeys, *keys, *flags(min=min, max=max), *numbers(count=count)], as_it_is)
+        return Request(["BZMPOP", timeout, numkeys, *keys, *flags(min=min, max=max), *named(count=count)], as_it_is)
 
 
 def _as_tuple(value: Any) -> Any:

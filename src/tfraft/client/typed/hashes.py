@@ -5,7 +5,7 @@ from typing import Any
 
 from tfraft.client.conversion import Pairs, Several, Text, Word, each_of, pairs_of
 from tfraft.client.request import Request, command
-from tfraft.client.typed.options import flags, search
+from tfraft.client.typed.options import flags, named
 from tfraft.client.typed.return_types import (
     as_dict,
     as_dict_page,
@@ -139,5 +139,5 @@ class HashCommands[String = Any]:
         """Some of the fields, and the cursor for the next call, which is 0 at the end. With `no_values`, only the
         names."""
         if no_values:
-            return Request(["HSCAN", key, cursor, *search(match, count), "NOVALUES"], as_page)
-        return Request(["HSCAN", key, cursor, *search(match, count)], as_dict_page)
+            return Request(["HSCAN", key, cursor, *named(match=match, count=count), "NOVALUES"], as_page)
+        return Request(["HSCAN", key, cursor, *named(match=match, count=count)], as_dict_page)

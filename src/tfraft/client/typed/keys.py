@@ -10,8 +10,7 @@ from tfraft.client.typed.options import (
     Seconds,
     flags,
     milliseconds,
-    numbers,
-    search,
+    named,
     seconds,
     unix_milliseconds,
     unix_seconds,
@@ -71,8 +70,7 @@ class KeyCommands[String = Any]:
         _type: Text | None = None,
     ) -> Request[tuple[int, list[String]]]:
         """Some of the keys, and the cursor for the next call, which is 0 at the end."""
-        of_type: list[Word] = [] if _type is None else ["TYPE", _type]
-        return Request(["SCAN", cursor, *search(match, count), *of_type], as_page)
+        return Request(["SCAN", cursor, *named(match=match, count=count, type=_type)], as_page)
 
     @command
     def randomkey(self) -> Request[String | None]:
@@ -104,7 +102,7 @@ class KeyCommands[String = Any]:
     @command
     def memory_usage(self, key: Text, samples: int | None = None) -> Request[int | None]:
         """The approximate memory in bytes that a key and its value need; None if it does not exist."""
-        return Request(["MEMORY", "USAGE", key, *numbers(samples=samples)], as_it_is)
+        return Request(["MEMORY", "USAGE", key, *named(samples=samples)], as_it_is)
 
     @command
     def object(self, infotype: Text, key: Text) -> Request[Any]:
@@ -132,7 +130,7 @@ class KeyCommands[String = Any]:
         once: Text | None = None,
     ) -> Request[bool]:
         """Copy a key if `destination` does not exist, or always with `replace`; returns whether it was copied."""
-        database = numbers(db=destination_db)
+        database = named(db=destination_db)
         return Request(["COPY", source, destination, *database, *flags(replace=replace)], as_flag, once)
 
     @command
@@ -154,7 +152,7 @@ class KeyCommands[String = Any]:
         once: Text | None = None,
     ) -> Request[String]:
         """Create a key from the result of `dump`. It expires after `ttl` milliseconds, or never if that is 0."""
-        options = [*flags(replace=replace, absttl=absttl), *numbers(idletime=idletime, freq=frequency)]
+        options = [*flags(replace=replace, absttl=absttl), *named(idletime=idletime, freq=frequency)]
         return Request(["RESTORE", key, ttl, member, *options], as_it_is, once)
 
     @command
@@ -285,7 +283,7 @@ class KeyCommands[String = Any]:
 def _sort_options(
     start: int | None, num: int | None, by: Text | None, get: Several | None, desc: bool, alpha: bool
 ) -> list[Word]:
-    words: list[Word] = [] if by is None else ["BY", by]
+    words = named(by=by)
     if start is not None and num is not None:
         words += ["LIMIT", start, num]
     if get is not None:

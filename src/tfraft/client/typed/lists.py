@@ -4,7 +4,7 @@ from typing import Any
 
 from tfraft.client.conversion import Text, Word
 from tfraft.client.request import Request, command
-from tfraft.client.typed.options import numbers
+from tfraft.client.typed.options import named
 from tfraft.client.typed.return_types import as_done, as_int, as_int_or_none, as_ints, as_it_is, as_value, as_values
 
 
@@ -87,7 +87,7 @@ class ListCommands[String = Any]:
         maxlen: int | None = None,
     ) -> Request[Any]:
         """The index of the first item that equals `member`, or None. With `count`, a list of up to that many."""
-        words = ["LPOS", key, member, *numbers(rank=rank, count=count, maxlen=maxlen)]
+        words = ["LPOS", key, member, *named(rank=rank, count=count, maxlen=maxlen)]
         return Request(words, as_int_or_none) if count is None else Request(words, as_ints)
 
     @command
@@ -108,7 +108,7 @@ class ListCommands[String = Any]:
     ) -> Request[list[Any] | None]:
         """Remove up to `count` items from the LEFT or RIGHT end of the first list that exists; returns its key and the
         items, or None."""
-        return Request(["LMPOP", num_keys, *args, direction, *numbers(count=count)], as_it_is, once)
+        return Request(["LMPOP", num_keys, *args, direction, *named(count=count)], as_it_is, once)
 
 
 def _pop(name: str, key: Text, count: int | None, once: Text | None) -> Request[Any]:

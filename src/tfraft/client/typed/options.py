@@ -3,7 +3,7 @@
 from datetime import datetime, timedelta
 from enum import Enum
 
-from tfraft.client.conversion import Text, Word
+from tfraft.client.conversion import Word
 
 type Seconds = int | timedelta
 type Moment = int | datetime
@@ -23,12 +23,12 @@ def choice(option: Enum | str | None) -> list[Word]:
     return [option]
 
 
-def numbers(**given: float | None) -> list[Word]:
-    """The name and value of each option that is not None: `numbers(count=5, rank=None)` is `["COUNT", 5]`."""
+def named(**given: Word | None) -> list[Word]:
+    """The name and value of each option that is not None: `named(count=5, rank=None)` is `["COUNT", 5]`."""
     words: list[Word] = []
-    for name, number in given.items():
-        if number is not None:
-            words += [name.upper(), number]
+    for name, value in given.items():
+        if value is not None:
+            words += [name.upper(), value]
     return words
 
 
@@ -46,12 +46,6 @@ def expiry(
     if pxat is not None:
         words += ["PXAT", unix_milliseconds(pxat)]
     return words
-
-
-def search(match: Text | None, count: int | None) -> list[Word]:
-    """The options of a scan: a pattern, and the approximate number of results."""
-    words: list[Word] = [] if match is None else ["MATCH", match]
-    return words + numbers(count=count)
 
 
 def seconds(time: Seconds) -> int:

@@ -5,7 +5,7 @@ from typing import Any
 
 from tfraft.client.conversion import Several, Text, Word, each_of
 from tfraft.client.request import Request, command
-from tfraft.client.typed.options import flags, numbers, search
+from tfraft.client.typed.options import flags, named
 from tfraft.client.typed.return_types import as_flag, as_flags, as_int, as_page, as_set, as_value, as_values
 
 
@@ -111,23 +111,23 @@ class SetCommands[String = Any]:
     @command
     def sintercard(self, numkeys: int, keys: Collection[Text], limit: int | None = 0) -> Request[int]:
         """The size of the intersection of the sets, counted up to `limit`."""
-        return Request(["SINTERCARD", numkeys, *keys, *numbers(limit=limit)], as_int)
+        return Request(["SINTERCARD", numkeys, *keys, *named(limit=limit)], as_int)
 
     @command
     def sunioncard(
         self, numkeys: int, keys: Collection[Text], limit: int | None = 0, approx: bool = False
     ) -> Request[int]:
         """The size of the union of the sets, counted up to `limit`. It is always exact."""
-        return Request(["SUNIONCARD", numkeys, *keys, *flags(approx=approx), *numbers(limit=limit)], as_int)
+        return Request(["SUNIONCARD", numkeys, *keys, *flags(approx=approx), *named(limit=limit)], as_int)
 
     @command
     def sdiffcard(self, numkeys: int, keys: Collection[Text], limit: int | None = 0) -> Request[int]:
         """The number of members of the first set that are in none of the others, counted up to `limit`."""
-        return Request(["SDIFFCARD", numkeys, *keys, *numbers(limit=limit)], as_int)
+        return Request(["SDIFFCARD", numkeys, *keys, *named(limit=limit)], as_int)
 
     @command
     def sscan(
         self, key: Text, cursor: int = 0, match: Text | None = None, count: int | None = None
     ) -> Request[tuple[int, list[String]]]:
         """Some of the members, and the cursor for the next call, which is 0 at the end."""
-        return Request(["SSCAN", key, cursor, *search(match, count)], as_page)
+        return Request(["SSCAN", key, cursor, *named(match=match, count=count)], as_page)

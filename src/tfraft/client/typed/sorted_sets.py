@@ -5,7 +5,7 @@ from typing import Any
 
 from tfraft.client.conversion import Pairs, Several, Text, Word, each_of
 from tfraft.client.request import Request, command
-from tfraft.client.typed.options import flags, numbers, search
+from tfraft.client.typed.options import flags, named
 from tfraft.client.typed.return_types import as_float_or_none, as_int, as_int_or_none, as_it_is, as_value, as_values
 from tfraft.errors import CommandError
 
@@ -217,7 +217,7 @@ class SortedSetCommands[String = Any]:
     ) -> Request[list[Any] | None]:
         """Remove up to `count` members with the lowest scores (`min`) or the highest ones (`max`) from the first sorted
         set that exists; returns its key and the members with scores, or None."""
-        return Request(["ZMPOP", num_keys, *keys, *flags(min=min, max=max), *numbers(count=count)], as_it_is, once)
+        return Request(["ZMPOP", num_keys, *keys, *flags(min=min, max=max), *named(count=count)], as_it_is, once)
 
     @command
     def zunion(
@@ -300,7 +300,7 @@ class SortedSetCommands[String = Any]:
             pairs = zip(members[::2], members[1::2], strict=True)
             return int(next_cursor), [(member, score_cast_func(float(score))) for member, score in pairs]
 
-        return Request(["ZSCAN", key, cursor, *search(match, count)], page)
+        return Request(["ZSCAN", key, cursor, *named(match=match, count=count)], page)
 
 
 def _pop(name: str, key: Text, count: int | None, once: Text | None) -> Request[list[Any]]:
@@ -352,6 +352,4 @@ def _sources(keys: Several | Mapping[Any, float], aggregate: str | None) -> list
     words: list[Word] = [len(names), *names]
     if isinstance(keys, Mapping):
         words += ["WEIGHTS", *keys.values()]
-    if aggregate is not None:
-        words += ["AGGREGATE", aggregate]
-    return words
+    return words + named(aggregate=aggregate)

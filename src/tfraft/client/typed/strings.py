@@ -5,7 +5,7 @@ from typing import Any
 
 from tfraft.client.conversion import Pairs, Several, Text, Word, each_of, pairs_of
 from tfraft.client.request import Request, command
-from tfraft.client.typed.options import Moment, Seconds, choice, expiry, flags, milliseconds, numbers, seconds
+from tfraft.client.typed.options import Moment, Seconds, choice, expiry, flags, milliseconds, named, seconds
 from tfraft.client.typed.return_types import (
     as_bytes,
     as_done,
@@ -17,15 +17,6 @@ from tfraft.client.typed.return_types import (
     as_value,
     as_values_or_none,
 )
-
-
-def _comparison_options(ifeq: Word | None, ifne: Word | None) -> list[Word]:
-    words: list[Word] = []
-    if ifeq is not None:
-        words += ["IFEQ", ifeq]
-    if ifne is not None:
-        words += ["IFNE", ifne]
-    return words
 
 
 class StringCommands[String = Any]:
@@ -61,7 +52,7 @@ class StringCommands[String = Any]:
         options = [
             *flags(nx=nx, xx=xx, keepttl=keepttl, get=get),
             *expiry(ex, px, exat, pxat),
-            *_comparison_options(ifeq, ifne),
+            *named(ifeq=ifeq, ifne=ifne),
         ]
         return Request(["SET", key, value, *options], as_value if get else as_done, once)
 
@@ -85,7 +76,7 @@ class StringCommands[String = Any]:
         self, key: Text, ifeq: Word | None = None, ifne: Word | None = None, *, once: Text | None = None
     ) -> Request[bool]:
         """Delete a key if its string is equal to `ifeq`, or is not `ifne`; returns whether it was deleted."""
-        return Request(["DELEX", key, *_comparison_options(ifeq, ifne)], as_flag, once)
+        return Request(["DELEX", key, *named(ifeq=ifeq, ifne=ifne)], as_flag, once)
 
     @command
     def getex(
@@ -186,8 +177,7 @@ class StringCommands[String = Any]:
     ) -> Request[Any]:
         """The longest common subsequence of two strings; with `len` its length, with `idx` the positions of its
         parts."""
-        min_length: list[Word] = ["MINMATCHLEN", minmatchlen] if minmatchlen else []
-        options = [*flags(len=len, idx=idx), *min_length, *flags(withmatchlen=withmatchlen)]
+        options = [*flags(len=len, idx=idx), *named(minmatchlen=minmatchlen or None), *flags(withmatchlen=withmatchlen)]
         return Request(["LCS", key1, key2, *options], as_row if idx else as_it_is)
 
     @command
@@ -242,6 +232,6 @@ class StringCommands[String = Any]:
 
         If the sum is not between the bounds, nothing is added or, with `saturate`, as much as possible. With `enx`, the
         expiry time is set only if there is none."""
-        amounts = numbers(byfloat=byfloat, byint=byint, lbound=lbound, ubound=ubound)
+        amounts = named(byfloat=byfloat, byint=byint, lbound=lbound, ubound=ubound)
         options = [*flags(saturate=saturate, persist=persist, enx=enx), *expiry(ex, px, exat, pxat)]
         return Request(["INCREX", key, *amounts, *options], list, once)
