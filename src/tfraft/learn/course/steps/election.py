@@ -8,7 +8,7 @@ from collections.abc import Collection
 from typing import ClassVar, Final
 
 from tfraft.learn.course.server import CANDIDATE, FOLLOWER, LEADER, Message, RequestVote, RequestVoteReply, Server
-from tfraft.learn.course.steps.guarantees import REMEMBERS_VOTE, CheckedWorld, StateBefore
+from tfraft.learn.course.steps.guarantees import REMEMBERS_VOTE, CheckedWorld
 from tfraft.learn.course.steps.liveness import join_names
 from tfraft.learn.course.steps.runs import CourseScene
 from tfraft.learn.course.steps.world import Sent
@@ -69,11 +69,11 @@ class Election(CheckedWorld):
             term = server.current_term
             requests = self.me(server)._requests
             self.report_action("Timeout", server, f"{name} times out: it is a {server.role} in term {term}", "§3.4")
-            if term == before.term and requests:
+            if term == before.current_term and requests:
                 self.violates(
                     call, NEW_TERM, f"{name} asks for votes, and is still in term {term}", call.wrote("current_term")
                 )
-            elif term == before.term:
+            elif term == before.current_term:
                 self.suspects(call, NEW_TERM, f"{name} has timed out, and is still in term {term}", call.decided())
             elif server.role != CANDIDATE:
                 self.violates(
@@ -110,9 +110,9 @@ class Election(CheckedWorld):
             answer = "vote" if reply.vote_granted else "refusal"
             text = f"{name} receives the {answer} of {reply.server_id} from term {reply.term}"
             self.report_action("HandleRequestVoteResponse", server, text, "§3.4", sent)
-            if before.role == CANDIDATE or term != before.term:  # Other roles may ignore the reply.
+            if before.role == CANDIDATE or term != before.current_term:  # Other roles may ignore the reply.
                 self._check_term(server, before, reply, call)
-            if before.role == CANDIDATE and server.role == FOLLOWER and term == before.term:
+            if before.role == CANDIDATE and server.role == FOLLOWER and term == before.current_term:
                 facts = f"{name} was a candidate in term {term}, and is a follower in it now"
                 self.suspects(call, STAYS_CANDIDATE, facts, call.allowed("role"))
             elif server.role == CANDIDATE and server.is_majority(len(voters := self.voters(server))):
@@ -121,7 +121,7 @@ class Election(CheckedWorld):
                 line = call.decided() if is_counted else None
                 self.violates(call, MAJORITY_LEADS, f"{facts}, and does not lead", line)
 
-    def check_call(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
+    def check_call(self, server: Server, before: Server, call: Call, message: Message | None) -> None:
         """Also check the votes that a candidate has collected, and initialize a new leader."""
         votes: Collection[object] = server.votes_granted or ()
         if server.role != FOLLOWER and before.role != LEADER and not isinstance(votes, dict):
@@ -145,16 +145,14 @@ class Election(CheckedWorld):
 
     # --- Rules ---
 
-    def _check_term(
-        self, server: Server, before: StateBefore, message: RequestVote | RequestVoteReply, call: Call
-    ) -> None:
+    def _check_term(self, server: Server, before: Server, message: RequestVote | RequestVoteReply, call: Call) -> None:
         """§3.3: a server that sees a higher term adopts it, and becomes a follower."""
         name = server.server_id
         term = server.current_term
-        if before.term <= term < message.term:
+        if before.current_term <= term < message.term:
             facts = f"{name} has received a message of term {message.term}, and is still in term {term}"
             self.violates(call, ADOPTS_TERM, facts, call.wrote("current_term"))
-        elif term > before.term and server.role != FOLLOWER:
+        elif term > before.current_term and server.role != FOLLOWER:
             facts = f"{name} has seen term {term} for the first time, and is a {server.role} in it"
             self.violates(call, FOLLOWS, facts, call.wrote("role"), call.wrote("current_term"))
 
@@ -190,7 +188,7 @@ class Election(CheckedWorld):
             facts = f"{name} votes for {candidate} in term {term}, but has voted for {earlier} in that term"
             self.violates(call, VOTES_ONCE, facts, call.tested("voted_for"))
 
-    def _check_refusal(self, server: Server, before: StateBefore, request: RequestVote, call: Call) -> None:
+    def _check_refusal(self, server: Server, before: Server, request: RequestVote, call: Call) -> None:
         name = server.server_id
         candidate = request.candidate_id
         term = request.term
@@ -205,10 +203,10 @@ class Election(CheckedWorld):
         if may_refuse:
             return
         facts = f"{name} has not voted in term {term}, and refuses {candidate}, whose log is up-to-date"
-        if term > before.term and server.voted_for not in (None, candidate):
+        if term > before.current_term and server.voted_for not in (None, candidate):
             facts += f"; its voted_for is still {server.voted_for}"
             self.violates(call, FORGETS_OLD_VOTE, facts, call.wrote("voted_for"), call.wrote("current_term"))
-        elif term == before.term and before.voted_for is not None:  # It may have given up its vote, to be safe.
+        elif term == before.current_term and before.voted_for is not None:  # It may have given up its vote, to be safe.
             self.suspects(call, VOTES_IF_IT_CAN, facts)
         else:
             self.violates(call, VOTES_IF_IT_CAN, facts, call.decided() if call.can_say_yes() else None)

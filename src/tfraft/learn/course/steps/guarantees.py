@@ -9,6 +9,7 @@ broken rule is recorded, and the run continues, so that the harm can show.
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import Any, Final
 
 from tfraft.learn.course.server import (
@@ -19,13 +20,11 @@ from tfraft.learn.course.server import (
     Message,
     RequestVoteReply,
     Server,
-    Snapshot,
 )
 from tfraft.learn.course.steps.liveness import ProgressCheck, join_names
 from tfraft.learn.course.steps.world import EMPTY, CourseWorld, Evidence, Logs, Observer, Sent
 from tfraft.learn.course.student import Broken, Call, Guarantee, Mistake, Rule, Student
 from tfraft.learn.course.student_api import Me
-from tfraft.support.record import record
 
 ONE_LEADER: Final = Rule("Each term has at most one leader.", "§3.4", Guarantee.ELECTION_SAFETY)
 LEADERS_ARE_COMPLETE: Final = Rule("A leader has all committed entries.", "§3.6", Guarantee.LEADER_COMPLETENESS)
@@ -128,20 +127,6 @@ def harm(rule: Rule, text: str) -> Broken:
     return Broken(Mistake(rule, text, harm=text))
 
 
-@record
-class StateBefore:
-    """The state of a server before a call."""
-
-    term: int
-    role: str
-    voted_for: str | None
-    log: list[Entry]
-    base_index: int
-    commit_index: int
-    snapshot: Snapshot | None
-    disk: Any
-
-
 class CheckedWorld(CourseWorld):
     """A cluster that calls the student's functions, and checks the guarantees."""
 
@@ -207,21 +192,12 @@ class CheckedWorld(CourseWorld):
     @contextmanager
     def calling(
         self, function: str, server: Server, *arguments: Any, message: Message | None = None
-    ) -> Iterator[tuple[Call, StateBefore]]:
+    ) -> Iterator[tuple[Call, Server]]:
         """Call a function of the student.
 
         The `with` block checks the rules of that function. After the block, `check_call` checks the rules for all
-        calls."""
-        before = StateBefore(
-            term=server.current_term,
-            role=server.role,
-            voted_for=server.voted_for,
-            log=server.log[:],
-            base_index=server.base_index,
-            commit_index=server.commit_index,
-            snapshot=server.snapshot,
-            disk=server.disk,
-        )
+        calls. Both get a copy of the server from before the call, which shares its dicts and sets, but not its log."""
+        before = replace(server, log=server.log[:])
         call = self.student.call(function, self.me(server), *arguments)
         yield call, before
         self.check_call(server, before, call, message)
@@ -243,9 +219,9 @@ class CheckedWorld(CourseWorld):
 
     # --- The rules for all calls ---
 
-    def check_call(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
+    def check_call(self, server: Server, before: Server, call: Call, message: Message | None) -> None:
         """Check what any function may have changed."""
-        if (server.current_term, server.role, server.voted_for) != (before.term, before.role, before.voted_for):
+        if (server.current_term, server.role, server.voted_for) != (before.current_term, before.role, before.voted_for):
             self._check_term_and_role(server, before, call, message)
         if server.log != before.log and call.function not in _MAY_CHANGE_THE_LOG:
             self._check_log(server, before, call)
@@ -256,15 +232,15 @@ class CheckedWorld(CourseWorld):
         if server.role == before.role == LEADER:
             self._check_indexes(server, call)
 
-    def _check_term_and_role(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
+    def _check_term_and_role(self, server: Server, before: Server, call: Call, message: Message | None) -> None:
         name = server.server_id
         term = server.current_term
-        if term < before.term:
-            facts = f"{name} goes back from term {before.term} to term {term}"
+        if term < before.current_term:
+            facts = f"{name} goes back from term {before.current_term} to term {term}"
             self.violates(call, TERM_GROWS, facts, call.wrote("current_term"))
         message_term = message.term if message else 0
-        if term > max(before.term, message_term) and call.function not in _MAY_RAISE_THE_TERM:
-            facts = f"{name} goes from term {before.term} to term {term}, which no message had"
+        if term > max(before.current_term, message_term) and call.function not in _MAY_RAISE_THE_TERM:
+            facts = f"{name} goes from term {before.current_term} to term {term}, which no message had"
             self.violates(call, KEEPS_TERM, facts, call.wrote("current_term"))
         vote = self.votes.get((name, term))
         # A server may also keep an earlier value, or record the winner of the term.
@@ -272,7 +248,7 @@ class CheckedWorld(CourseWorld):
         if vote and server.voted_for not in harmless_votes:
             facts = f"{name} has voted for {vote} in term {term}, and sets its voted_for to {server.voted_for}"
             self.violates(call, REMEMBERS_VOTE, facts, call.wrote("voted_for"))
-        has_led = before.role == LEADER and before.term == term
+        has_led = before.role == LEADER and before.current_term == term
         voters = self.voters(server)
         if server.role == LEADER and not has_led and not server.is_majority(len(voters)):
             facts = f"{name} has {len(voters)} of {len(server.servers)} votes in term {term} ({join_names(voters)})"
@@ -282,7 +258,7 @@ class CheckedWorld(CourseWorld):
             facts = f"{name} was the leader of term {term}, and is a {server.role} in it now"
             self.violates(call, KEEPS_ROLE, facts, call.wrote("role"))
 
-    def _check_log(self, server: Server, before: StateBefore, call: Call) -> None:
+    def _check_log(self, server: Server, before: Server, call: Call) -> None:
         facts = f"{server.server_id}'s log {describe_change(before.log, server.log)}"
         kept = server.log[: len(before.log)]
         added = server.log[len(before.log) :]
@@ -291,7 +267,7 @@ class CheckedWorld(CourseWorld):
         elif kept != before.log or any(entry.term != server.current_term for entry in added):
             self.violates(call, LEADER_APPENDS, facts, call.wrote("log"))
 
-    def _check_lower_commit(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
+    def _check_lower_commit(self, server: Server, before: Server, call: Call, message: Message | None) -> None:
         # The rule in Figure 3.1 assumes that a request has all remaining entries of the leader. With fewer entries,
         # that rule lowers the commit index, which is no mistake of the student.
         follows_figure = (
@@ -307,7 +283,7 @@ class CheckedWorld(CourseWorld):
             self.violates(call, COMMIT_GROWS, facts, call.computed("commit_index"))
             raise harm(COMMIT_GROWS, f"{name} has applied entry {old}, and clients that have read it there lose it")
 
-    def _check_commit(self, server: Server, before: StateBefore, call: Call) -> None:
+    def _check_commit(self, server: Server, before: Server, call: Call) -> None:
         name = server.server_id
         index = server.commit_index
         term = server.current_term

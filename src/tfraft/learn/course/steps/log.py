@@ -10,7 +10,7 @@ from itertools import product
 from typing import ClassVar, Final
 
 from tfraft.learn.course.server import LEADER, AppendEntries, AppendEntriesReply, Entry, Server
-from tfraft.learn.course.steps.guarantees import CheckedWorld, StateBefore, describe_change
+from tfraft.learn.course.steps.guarantees import CheckedWorld, describe_change
 from tfraft.learn.course.steps.runs import CourseScene
 from tfraft.learn.course.steps.world import Sent, log_after
 from tfraft.learn.course.student import Call, Guarantee, Rule
@@ -94,10 +94,10 @@ class Replication(CheckedWorld):
 
     # --- Rules ---
 
-    def _check_accepted(self, server: Server, before: StateBefore, request: AppendEntries, call: Call) -> None:
+    def _check_accepted(self, server: Server, before: Server, request: AppendEntries, call: Call) -> None:
         name = server.server_id
         index = request.prev_log_index
-        if not _has_previous_entry(before.log, request):
+        if before.term_at(index) != request.prev_log_term:
             facts = f"{_entry_text(name, before.log, index)}, and it accepts what follows entry {index} of term "
             line = call.tested("prev_log_term") or call.compared("prev_log_index")
             self.violates(call, NEEDS_ENTRY_BEFORE, f"{facts}{request.prev_log_term}", line)
@@ -115,13 +115,14 @@ class Replication(CheckedWorld):
             facts += f", and {request.leader_id} has committed entry {request.leader_commit}"
             self.suspects(call, LEARNS_COMMIT, facts, call.computed("commit_index") or call.skipped("commit_index"))
 
-    def _check_refused(self, server: Server, before: StateBefore, request: AppendEntries, call: Call) -> None:
+    def _check_refused(self, server: Server, before: Server, request: AppendEntries, call: Call) -> None:
         name = server.server_id
         index = request.prev_log_index
         log = before.log
+        has_previous_entry = before.term_at(index) == request.prev_log_term
         # A follower that refuses may delete its entries from a conflict on. It must keep those before.
         kept = min(len(log), index - 1)
-        if _has_previous_entry(log, request):
+        if has_previous_entry:
             conflicts = (
                 position
                 for position, entry in enumerate(request.entries, index)
@@ -137,7 +138,7 @@ class Replication(CheckedWorld):
             if call.result is None and not call.can_say_yes():
                 facts += ", because it returns None. Is `return True` missing?"
             self.suspects(call, ACCEPTS_WHAT_FITS, facts, call.decided() if call.can_say_yes() else None)
-        allowed = (log, log_after(log, request)) if _has_previous_entry(log, request) else (log,)
+        allowed = (log, log_after(log, request)) if has_previous_entry else (log,)
         is_allowed_prefix = any(server.log == whole[: len(server.log)] for whole in allowed)
         if len(server.log) < kept or not is_allowed_prefix:
             facts = f"{name} refuses, and its log {describe_change(log, server.log)}"
@@ -175,11 +176,6 @@ def _wrong_log(log: list[Entry], expected: list[Entry], end: int, call: Call) ->
     if len(log) < end:
         return STORES_ENTRIES, (deleted or appended) if appended else call.skipped("append")
     return STORES_ENTRIES, deleted or call.skipped("delete_from")
-
-
-def _has_previous_entry(log: list[Entry], request: AppendEntries) -> bool:
-    index = request.prev_log_index
-    return index == 0 or (0 < index <= len(log) and log[index - 1].term == request.prev_log_term)
 
 
 def _entry_text(name: str, log: list[Entry], index: int) -> str:

@@ -26,7 +26,7 @@ from tfraft.learn.course.server import FOLLOWER, LEADER, AppendEntries, Entry, M
 from tfraft.learn.course.source import reads_attribute
 from tfraft.learn.course.steps import election, log
 from tfraft.learn.course.steps.election import Election
-from tfraft.learn.course.steps.guarantees import StateBefore, describe_change
+from tfraft.learn.course.steps.guarantees import describe_change
 from tfraft.learn.course.steps.log import Replication
 from tfraft.learn.course.steps.runs import CourseScene
 from tfraft.learn.course.steps.world import EMPTY, Logs, Observer
@@ -123,7 +123,7 @@ class Persistence(Election, Replication):
 
     # --- Promises ---
 
-    def check_call(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
+    def check_call(self, server: Server, before: Server, call: Call, message: Message | None) -> None:
         """Check the rules of the first two steps, and then that the disk has all that the server has promised."""
         super().check_call(server, before, call, message)
         if any(self.logs):  # The student's code has never saved the logs that the run began with.

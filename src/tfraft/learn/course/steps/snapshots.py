@@ -22,7 +22,7 @@ from tfraft.learn.course.server import (
     Server,
     Snapshot,
 )
-from tfraft.learn.course.steps.guarantees import CheckedWorld, StateBefore, harm
+from tfraft.learn.course.steps.guarantees import CheckedWorld, harm
 from tfraft.learn.course.steps.runs import CourseScene
 from tfraft.learn.course.steps.world import Sent
 from tfraft.learn.course.student import Call, Guarantee, Rule
@@ -223,7 +223,7 @@ class Snapshots(CheckedWorld):
             raise harm(STATE_FITS, f"{name} after a restart, and each server that gets its snapshot, has {wrong}")
         super().observe(server)
 
-    def check_call(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
+    def check_call(self, server: Server, before: Server, call: Call, message: Message | None) -> None:
         """Check the snapshot, the state and the log, whichever function has changed them."""
         name = server.server_id
         snapshot = server.snapshot
@@ -260,12 +260,11 @@ class Snapshots(CheckedWorld):
         elif snapshot.state != _state_at(index):
             self.violates(call, STATE_FITS, f"{ends}, x={index}, and has the state {snapshot.state!r:.60}", line)
 
-    def _check_later_entries(self, server: Server, before: StateBefore, call: Call, message: Message | None) -> None:
+    def _check_later_entries(self, server: Server, before: Server, call: Call, message: Message | None) -> None:
         """The entries after the snapshot stay, unless the snapshot shows that they are of an old leader."""
         name = server.server_id
-        old = replace(server, log=before.log, base_index=before.base_index)
         if isinstance(message, InstallSnapshot) and message.last_index > before.base_index:
-            entry = old.entry_at(message.last_index)
+            entry = before.entry_at(message.last_index)
             if entry is None or entry.term != message.last_term:
                 if server.base_index >= message.last_index and server.log:
                     facts = f"{name} had another entry {message.last_index} than the snapshot, and keeps later ones"
@@ -273,8 +272,8 @@ class Snapshots(CheckedWorld):
                         call, DELETES_CONFLICTS, facts, call.tested("delete_from") or call.skipped("delete_from")
                     )
                 return
-        if server.last_index < old.last_index:
-            facts = f"{name}'s log ended with entry {old.last_index}, and ends with entry {server.last_index} now"
+        if server.last_index < before.last_index:
+            facts = f"{name}'s log ended with entry {before.last_index}, and ends with entry {server.last_index} now"
             line = call.tested("delete_from")
             self.violates(call, KEEPS_LATER, facts, call.outline.condition_of(line) or line)
 
