@@ -1,6 +1,6 @@
 """A server of the course, its log, and the messages that servers send each other."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from tfraft.support.record import record
@@ -54,6 +54,13 @@ class AppendEntries:
     prev_log_term: int
     entries: tuple[Entry, ...]
     leader_commit: int
+
+    def after_snapshot(self, last_index: int, last_term: int) -> AppendEntries:
+        """This request without the entries that a snapshot up to this index and term covers."""
+        covered = last_index - self.prev_log_index
+        if covered <= 0:
+            return self
+        return replace(self, prev_log_index=last_index, prev_log_term=last_term, entries=self.entries[covered:])
 
 
 @record
@@ -170,3 +177,20 @@ class Server:
     def is_majority(self, count: int) -> bool:
         """Whether this number of servers is more than half of the cluster."""
         return 2 * count > len(self.servers)
+
+    def entries_request(self, next_index: int, max_entries: int) -> AppendEntries:
+        """The request with which this leader sends its entries from `next_index` on."""
+        return AppendEntries(
+            term=self.current_term,
+            leader_id=self.server_id,
+            prev_log_index=next_index - 1,
+            prev_log_term=self.term_at(next_index - 1) or 0,
+            entries=tuple(self.log[next_index - 1 - self.base_index :][:max_entries]),
+            leader_commit=self.commit_index,
+        )
+
+    def snapshot_request(self, snapshot: Snapshot) -> InstallSnapshot:
+        """The request with which this leader sends a snapshot."""
+        return InstallSnapshot(
+            self.current_term, self.server_id, snapshot.last_index, snapshot.last_term, snapshot.state
+        )

@@ -282,14 +282,7 @@ class StudentNode:
 
     def _on_entries(self, request: AppendEntries, sent: Sent) -> AppendEntriesReply:
         server = self.server
-        base = self.base_index
-        if (covered := base - request.prev_log_index) > 0:  # Skip the entries that the snapshot covers.
-            request = replace(
-                request,
-                prev_log_index=base,
-                prev_log_term=server.term_at(base) or 0,
-                entries=request.entries[covered:],
-            )
+        request = request.after_snapshot(self.base_index, server.term_at(self.base_index) or 0)
         call = self._functions.call("on_append_entries", Durable(server), Received(request))
         success = call.answer
         server.commit_index = max(server.commit_index, self._applied)  # The rule in Figure 3.1 can lower it.
@@ -344,22 +337,9 @@ class StudentNode:
             facts = f"{target} needs entry {next_index}, {server.server_id} has discarded those up to {base}"
             raise call.breaks(SENDS_IF_NEEDED, f"{facts}, and needs_snapshot() has returned {call.result!r:.60}")
         if call.result and (snapshot := server.snapshot) is not None:
-            term = server.current_term
-            name = server.server_id
-            self._post(
-                server, target, InstallSnapshot(term, name, snapshot.last_index, snapshot.last_term, snapshot.state)
-            )
-            return
-        entries = tuple(server.log[next_index - 1 : next_index - 1 + _MAX_ENTRIES])
-        request = AppendEntries(
-            term=server.current_term,
-            leader_id=server.server_id,
-            prev_log_index=next_index - 1,
-            prev_log_term=server.term_at(next_index - 1) or 0,
-            entries=entries,
-            leader_commit=server.commit_index,
-        )
-        self._post(server, target, request)
+            self._post(server, target, server.snapshot_request(snapshot))
+        else:
+            self._post(server, target, server.entries_request(next_index, _MAX_ENTRIES))
 
     def _adopt_term(self, term: int) -> None:
         server = self.server

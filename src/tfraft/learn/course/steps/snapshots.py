@@ -138,13 +138,7 @@ class Snapshots(CheckedWorld):
             record = self.violates if is_needed else self.suspects
             record(call, SENDS_IF_NEEDED, f"{facts}needs_snapshot() returns {call.result}", call.decided())
         if call.answer and snapshot is not None:
-            self.post(
-                leader,
-                target,
-                InstallSnapshot(
-                    leader.current_term, leader_id, snapshot.last_index, snapshot.last_term, snapshot.state
-                ),
-            )
+            self.post(leader, target, leader.snapshot_request(snapshot))
         elif not is_needed:
             super()._send(leader_id, target, max_entries)
 
@@ -196,12 +190,7 @@ class Snapshots(CheckedWorld):
 
     def store_entries(self, server: Server, request: AppendEntries, sent: Sent) -> bool:
         """Ignore entries that the snapshot covers."""
-        if (covered := server.base_index - request.prev_log_index) > 0:
-            entries = request.entries[covered:]
-            request = replace(
-                request, prev_log_index=server.base_index, prev_log_term=server.base_term, entries=entries
-            )
-        return super().store_entries(server, request, sent)
+        return super().store_entries(server, request.after_snapshot(server.base_index, server.base_term), sent)
 
     # --- Rules ---
 

@@ -279,17 +279,8 @@ class CourseWorld:
     def _send_from(self, leader_id: str, target: str, max_entries: str, first: str) -> None:
         leader = self.servers[leader_id]
         next_index = int(first)
-        if leader.role != LEADER or next_index > leader.last_index + 1:
-            return
-        request = AppendEntries(
-            term=leader.current_term,
-            leader_id=leader_id,
-            prev_log_index=next_index - 1,
-            prev_log_term=leader.term_at(next_index - 1) or 0,
-            entries=tuple(leader.log[next_index - 1 - leader.base_index :][: int(max_entries)]),
-            leader_commit=leader.commit_index,
-        )
-        self.post(leader, target, request)
+        if leader.role == LEADER and next_index <= leader.last_index + 1:
+            self.post(leader, target, leader.entries_request(next_index, int(max_entries)))
 
     def _receive(self, sent: Sent) -> None:
         server = self.servers[sent.target]
