@@ -9,14 +9,12 @@ from collections.abc import Collection, Sequence
 from typing import Any, ClassVar, Final
 
 from tfraft.learn.course.server import (
-    CANDIDATE,
     FOLLOWER,
     LEADER,
     AppendEntries,
     AppendEntriesReply,
     Entry,
     Message,
-    RequestVoteReply,
     Server,
 )
 from tfraft.learn.course.steps.guarantees import CheckedWorld, harm
@@ -188,18 +186,11 @@ class Membership(CheckedWorld):
             self.violates(call, rule if call.answer else MAJORITY_IS_ENOUGH, f"{facts}{call.result}", call.decided())
         return call.answer
 
-    def on_request_vote_reply(self, server: Server, reply: RequestVoteReply, sent: Sent) -> None:
+    def has_won(self, candidate: Server) -> bool:
         """Ask whether the votes are enough."""
-        self.adopt_term(server, reply.term)
-        if server.role != CANDIDATE or reply.term != server.current_term or not reply.vote_granted:
-            return
-        server.votes_granted.add(reply.server_id)
-        facts = f"{server.server_id} has the votes of {_names(server.votes_granted)}"
-        if self._checked_majority_answer(
-            server, self._ask(server, "has_won"), server.votes_granted, MAJORITY_WINS, facts
-        ):
-            server.role = LEADER
-            self.become_leader(server, sent)
+        facts = f"{candidate.server_id} has the votes of {_names(candidate.votes_granted)}"
+        call = self._ask(candidate, "has_won")
+        return self._checked_majority_answer(candidate, call, candidate.votes_granted, MAJORITY_WINS, facts)
 
     def become_leader(self, server: Server, sent: Sent | None) -> None:
         """A leader keeps indexes for all servers, as any of them may be added."""
@@ -214,18 +205,12 @@ class Membership(CheckedWorld):
         self._update_configuration(server)
         return success
 
-    def new_commit_index(self, server: Server) -> int:
-        """Ask for each new entry of the leader's term whether it is committed, starting with the last one."""
-        for index in range(server.last_index, server.commit_index, -1):
-            if server.term_at(index) != server.current_term:
-                break
-            owners = {other for other, match in server.match_index.items() if match >= index} | {server.server_id}
-            facts = f"entry {index} is on {_names(owners)}"
-            if self._checked_majority_answer(
-                server, self._ask(server, "is_committed", index), owners, MAJORITY_COMMITS, facts
-            ):
-                return index
-        return server.commit_index
+    def is_on_majority(self, leader: Server, index: int) -> bool:
+        """Ask whether an entry of the leader's term is committed."""
+        owners = {other for other, match in leader.match_index.items() if match >= index} | {leader.server_id}
+        facts = f"entry {index} is on {_names(owners)}"
+        call = self._ask(leader, "is_committed", index)
+        return self._checked_majority_answer(leader, call, owners, MAJORITY_COMMITS, facts)
 
     def process_reply(self, server: Server, reply: AppendEntriesReply, sent: Sent) -> None:
         """After each reply, ask whether a removed leader steps down."""

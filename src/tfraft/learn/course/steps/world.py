@@ -330,7 +330,7 @@ class CourseWorld:
         self.adopt_term(server, reply.term)
         if server.role == CANDIDATE and reply.term == server.current_term and reply.vote_granted:
             server.votes_granted.add(reply.server_id)
-            if server.is_majority(len(server.votes_granted)):
+            if self.has_won(server):
                 server.role = LEADER
                 self.become_leader(server, sent)
 
@@ -378,8 +378,19 @@ class CourseWorld:
             self.report_commit(server)
 
     def new_commit_index(self, server: Server) -> int:
-        """The new commit index of a leader."""
-        return highest_committable_index(server)
+        """The new commit index of a leader: the last entry of its own term that a majority has (§3.6.2)."""
+        for index in range(server.last_index, server.commit_index, -1):
+            if server.term_at(index) == server.current_term and self.is_on_majority(server, index):
+                return index
+        return server.commit_index
+
+    def is_on_majority(self, leader: Server, index: int) -> bool:
+        """Whether a majority has the entry at `index`, as far as the leader knows."""
+        return leader.is_majority(1 + sum(leader.match_index[follower] >= index for follower in leader.others))
+
+    def has_won(self, candidate: Server) -> bool:
+        """Whether a candidate has the votes of a majority."""
+        return candidate.is_majority(len(candidate.votes_granted))
 
     def adopt_term(self, server: Server, term: int) -> None:
         """§3.3: a higher term is adopted, and the server is a follower in it."""
@@ -466,16 +477,3 @@ def log_after(log: list[Entry], request: AppendEntries, base_index: int = 0) -> 
         if position >= len(log) or log[position].term != entry.term:
             return [*log[:position], *request.entries[number:]]
     return log
-
-
-def highest_committable_index(leader: Server) -> int:
-    """The new commit index of a leader: the last entry of its own term that a majority has (§3.6.2)."""
-    for index in range(leader.last_index, leader.commit_index, -1):
-        if leader.is_majority(replica_count(leader, index)) and leader.term_at(index) == leader.current_term:
-            return index
-    return leader.commit_index
-
-
-def replica_count(leader: Server, index: int) -> int:
-    """The number of servers that have the entry at `index`, as far as the leader knows."""
-    return 1 + sum(leader.match_index[server] >= index for server in leader.others)
