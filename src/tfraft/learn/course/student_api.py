@@ -46,8 +46,8 @@ def expect_set(value: Any, server: Server) -> Expected:
     return None if is_collection else "a set of server ids, such as {me.server_id}"
 
 
-def expect_indexes(value: Any, server: Server) -> Expected:
-    """A leader has an index for each other server."""
+def expect_dict(value: Any, server: Server) -> Expected:
+    """A leader has an index for each other server, and the state machine keeps keys and values."""
     return None if isinstance(value, dict) else "a dict"
 
 
@@ -63,6 +63,7 @@ class Me:
     `_lines` has the line in which each field was set. A subclass for a step names its fields and adds its methods."""
 
     __slots__ = ("__dict__", "__weakref__", "_lines", "_server")
+    _server: Server
     _writable: ClassVar[Writable] = {}
     _readable: ClassVar[Readable] = {}
 
@@ -142,14 +143,26 @@ class Voter(Me):
         self._record_line("request_votes")
 
 
-class Replica(Me):
+class LogReader(Me):
+    """`me` in the steps whose functions look at the log."""
+
+    __slots__ = ()
+
+    def term_at(self, index: int) -> int | None:
+        """The term of the entry at `index`; 0 for index 0.
+
+        None if there is no entry, or if it was discarded before the last entry of the snapshot."""
+        return self._server.term_at(index)
+
+
+class Replica(LogReader):
     """`me` in the step about the log."""
 
     __slots__ = ()
     _writable: ClassVar[Writable] = {
         "commit_index": expect_whole_number,
-        "next_index": expect_indexes,
-        "match_index": expect_indexes,
+        "next_index": expect_dict,
+        "match_index": expect_dict,
     }
     _readable: ClassVar[Readable] = {
         "server_id": lambda server: server.server_id,
@@ -157,11 +170,6 @@ class Replica(Me):
         "current_term": lambda server: server.current_term,
         "last_log_index": lambda server: server.last_index,
     }
-
-    def term_at(self, index: int) -> int | None:
-        """The term of the entry at `index`; 0 for index 0, and None if there is no entry."""
-        server: Server = self._server
-        return server.term_at(index)
 
     def delete_from(self, index: int) -> None:
         """Delete the entry at `index` and all that follow it."""
@@ -201,7 +209,7 @@ class Durable(Voter, Replica):
         if value is None or isinstance(value, Me):
             raise WrongUse("me.save() takes values to keep, such as a dict")
         self._record_line("save")
-        server: Server = self._server
+        server = self._server
         server.disk = deep_copy(value, {})
         server.state_at_save = {
             "current_term": server.current_term,
@@ -227,27 +235,17 @@ def deep_copy(value: Any, memo: dict[int, Any]) -> Any:
     return deepcopy(value, memo)
 
 
-def expect_state(value: Any, server: Server) -> Expected:
-    """The state machine of the course keeps keys and values."""
-    return None if isinstance(value, dict) else "a dict"
-
-
-class Compactor(Me):
+class Compactor(LogReader):
     """`me` in the step about snapshots."""
 
     __slots__ = ()
-    _writable: ClassVar[Writable] = {"commit_index": expect_whole_number, "state": expect_state}
+    _writable: ClassVar[Writable] = {"commit_index": expect_whole_number, "state": expect_dict}
     _readable: ClassVar[Readable] = {
         "server_id": lambda server: server.server_id,
         "last_log_index": lambda server: server.last_index,
         "snapshot_index": lambda server: server.base_index,
         "next_index": lambda server: server.next_index,
     }
-
-    def term_at(self, index: int) -> int | None:
-        """The term of the entry at `index`; None if there is no entry, or if it was discarded before the last one."""
-        server: Server = self._server
-        return server.term_at(index)
 
     def save_snapshot(self, last_index: int, last_term: int, state: dict[str, str]) -> None:
         """Write a snapshot to the disk, which replaces the previous one."""
@@ -259,7 +257,7 @@ class Compactor(Me):
 
     def discard_through(self, index: int) -> None:
         """Remove all entries up to this index from the beginning of the log."""
-        server: Server = self._server
+        server = self._server
         if type(index) is not int:
             raise WrongUse(f"me.discard_through() takes an index, not {index!r:.60}")
         self._record_line("log")
@@ -270,14 +268,14 @@ class Compactor(Me):
 
     def delete_from(self, index: int) -> None:
         """Delete the entry at `index` and all that follow it."""
-        server: Server = self._server
+        server = self._server
         if type(index) is not int or index < 1:
             raise WrongUse(f"me.delete_from() takes the index of an entry in the log, not {index!r:.60}")
         self._record_line("log")
         del server.log[max(0, index - server.base_index - 1) :]
 
 
-class MembershipMe(Me):
+class MembershipMe(LogReader):
     """`me` in the step about membership."""
 
     __slots__ = ()
@@ -290,16 +288,11 @@ class MembershipMe(Me):
         "match_index": lambda server: dict(server.match_index),
     }
 
-    def term_at(self, index: int) -> int | None:
-        """The term of the entry at `index`; 0 for index 0, and None if there is no entry."""
-        server: Server = self._server
-        return server.term_at(index)
-
     def servers_at(self, index: int) -> set[str] | None:
         """The configuration in the entry at `index`, or None if the entry is the command of a client.
 
         Index 0 has the first configuration of the cluster."""
-        server: Server = self._server
+        server = self._server
         if type(index) is not int or not 0 <= index <= server.last_index:
             raise WrongUse(f"me.servers_at() takes an index from 0 to {server.last_index}, not {index!r:.60}")
         servers = server.log[index - 1].servers if index else server.first_servers
