@@ -74,7 +74,7 @@ def hints_for(step: AnyStep, milestone: Milestone) -> list[str]:
     """The hints of a step. The final step has different ones for each milestone."""
     if not isinstance(step, FinalStep):
         return list(step.hints)
-    return [hint for its_milestone, hint in HINTS if its_milestone is milestone]
+    return list(HINTS.get(milestone, ()))
 
 
 def title_of(milestone: Milestone) -> str:

@@ -39,7 +39,7 @@ NODE: Final = FinalStep(
     "node",
     "the whole server, on messages, timers and a disk, as clients see it (§6.3)",
     SCENES,
-    tuple(hint for _, hint in HINTS),
+    tuple(hint for hints in HINTS.values() for hint in hints),
 )
 NODE_WITH_SNAPSHOTS: Final = replace(NODE, scenes=(*SCENES, *SNAPSHOT_SCENES, *COST_SCENES))
 SYLLABUS: Final[dict[str, AnyStep]] = {**STEPS, NODE.name: NODE}

@@ -26,8 +26,9 @@ def _without_hints(code: str) -> str:
     lines = code.split("\n")
     for statement in reversed(ast.parse(code).body):
         match statement:
-            case ast.AnnAssign(target=ast.Name(id="HINTS")):
-                lines[statement.lineno - 1 : statement.end_lineno] = ["HINTS: Final = ()"]
+            case ast.AnnAssign(target=ast.Name(id="HINTS"), value=hints):
+                empty = "{}" if isinstance(hints, ast.Dict) else "()"
+                lines[statement.lineno - 1 : statement.end_lineno] = [f"HINTS: Final = {empty}"]
     return "\n".join(lines)
 
 

@@ -112,80 +112,47 @@ TASKS: Final = {
     Milestone.COST: _COST,
 }
 
-HINTS: Final = (
-    (
-        Milestone.ELECTIONS,
+HINTS: Final = {
+    Milestone.ELECTIONS: (
         "Begin with the election timeout, and check at once: the story shows what your servers do. The votes follow "
         "the rules of step 1. New is that you send each reply yourself, and that you keep the timers running.",
-    ),
-    (
-        Milestone.ELECTIONS,
         "Handle terms once, for all messages: a higher term makes you a follower, and a reply of a lower term is "
         "ignored.",
-    ),
-    (
-        Milestone.ELECTIONS,
         "Restart the election timer in three cases only: you start an election, you grant a vote, or the leader of "
         "your term sends entries.",
-    ),
-    (
-        Milestone.ELECTIONS,
         "A timer fires only once. So a candidate sets its election timer again, in case the election fails, and a "
         "leader sets its heartbeat timer each time that it sends heartbeats.",
     ),
-    (
-        Milestone.REPLICATION,
+    Milestone.REPLICATION: (
         "Follow one SET on its way: the leader appends and sends it, a follower stores it and replies, and the leader "
         "notes the reply. Write the functions in that order, and print in each.",
-    ),
-    (
-        Milestone.REPLICATION,
         "Entries are numbered from 1, and lists from 0. So the entries from a next index of 3 on begin at place 2 of "
         "the list, and the entry before them has the index 2.",
-    ),
-    (
-        Milestone.REPLICATION,
         "An AppendEntries has the entries from next_index on, and the index and term of the entry before them. Let the "
         "reply say up to which index it confirms: by the time it arrives, the leader's log may be longer.",
     ),
-    (
-        Milestone.LOG,
+    Milestone.LOG: (
         "The last index of a log is its length, so include that in the search for the entry to commit. Answer when you "
         "apply the entry. Followers apply entries, too, because any of them may lead next.",
-    ),
-    (
-        Milestone.LOG,
         "Now that voters compare logs, there may be only one server that can win. So a leader that steps down needs a "
         "running election timer, and a request for a vote that is refused must not restart one.",
     ),
-    (
-        Milestone.CRASHES,
+    Milestone.CRASHES: (
         "Five places change what must survive: a higher term, the start of an election, a granted vote, a client's "
         "request at the leader, and new entries at a follower.",
-    ),
-    (
-        Milestone.CRASHES,
         "Whenever the term, the vote or the log changes, save before the next send. After a restart the state is "
         "empty, and is rebuilt when the entries are committed again.",
     ),
-    (
-        Milestone.CLIENTS,
+    Milestone.CLIENTS: (
         "A request can be in the log twice. When you apply an entry, look up the last number of its client: execute "
         "only a higher one, and answer the same one with the result that you remember.",
-    ),
-    (
-        Milestone.CLIENTS,
         "Look for a repeated request when you execute its entry, not when it arrives: the first copy may be in the "
         "log, but not yet executed. The numbers need no save, because the log rebuilds them.",
     ),
-    (
-        Milestone.SNAPSHOTS,
+    Milestone.SNAPSHOTS: (
         "An index is no longer a place in your list. Let a few small functions convert between the two, and use them "
         "everywhere before you discard the first entry.",
     ),
-    (
-        Milestone.COST,
-        "Let a refusal say where the follower's log ends, and send again as soon as a refusal arrives.",
-    ),
-)
-"""Each hint with its milestone."""
+    Milestone.COST: ("Let a refusal say where the follower's log ends, and send again as soon as a refusal arrives.",),
+}
+"""The hints of each milestone. A package for a class has none."""

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from pathlib import Path
+from types import ModuleType
 from typing import Final
 
 from tfraft.learn.course.carry import carry_code_over
@@ -63,43 +64,20 @@ class CourseStep(StepFiles):
     hints: tuple[str, ...]
 
 
+def _step_in(module: ModuleType, world: type[CourseWorld], summary: str) -> CourseStep:
+    """The step that has the name, the SCENES and the HINTS of this module."""
+    return CourseStep(module.__name__.rpartition(".")[2], summary, world, module.SCENES, module.HINTS)
+
+
 STEPS: Final = {
     step.name: step
     for step in (
-        CourseStep(
-            "election",
-            "servers vote for a leader, at most one in each term (§3.4)",
-            Election,
-            election.SCENES,
-            election.HINTS,
+        _step_in(election, Election, "servers vote for a leader, at most one in each term (§3.4)"),
+        _step_in(log, Replication, "the leader's entries reach all servers, and are committed (§3.5, §3.6.2)"),
+        _step_in(persistence, Persistence, "a server that stops and starts again keeps its promises (§3.8)"),
+        _step_in(
+            snapshots, Snapshots, "the state takes the place of old entries, and reaches those who need them (§5.1)"
         ),
-        CourseStep(
-            "log",
-            "the leader's entries reach all servers, and are committed (§3.5, §3.6.2)",
-            Replication,
-            log.SCENES,
-            log.HINTS,
-        ),
-        CourseStep(
-            "persistence",
-            "a server that stops and starts again keeps its promises (§3.8)",
-            Persistence,
-            persistence.SCENES,
-            persistence.HINTS,
-        ),
-        CourseStep(
-            "snapshots",
-            "the state takes the place of old entries, and reaches those who need them (§5.1)",
-            Snapshots,
-            snapshots.SCENES,
-            snapshots.HINTS,
-        ),
-        CourseStep(
-            "membership",
-            "servers are added and removed while the cluster works (chapter 4)",
-            Membership,
-            membership.SCENES,
-            membership.HINTS,
-        ),
+        _step_in(membership, Membership, "servers are added and removed while the cluster works (chapter 4)"),
     )
 }

@@ -2,6 +2,7 @@
 
 import random
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from itertools import product
 from typing import Final
 
@@ -136,59 +137,53 @@ def _random_fault(world: DirectedNetwork, rng: random.Random) -> None:
             world.delayed(rng.sample(old, min(len(old), 8)))
 
 
+_election_scene = partial(NodeScene, Milestone.ELECTIONS)
 _ELECTIONS: Final = (
-    NodeScene(Milestone.ELECTIONS, "a leader is elected", [plays.first_election, plays.vote_without_clocks]),
-    NodeScene(Milestone.ELECTIONS, "an idle cluster keeps its leader", [plays.quiet]),
-    NodeScene(Milestone.ELECTIONS, "the leader crashes", [plays.leader_crashes]),
-    NodeScene(Milestone.ELECTIONS, "the first elections fail", [plays.failed_elections], NO_LEADER),
-    NodeScene(Milestone.ELECTIONS, "an old leader still sends heartbeats", [plays.old_heartbeats], NO_LEADER, size=5),
-    NodeScene(
-        Milestone.ELECTIONS,
+    _election_scene("a leader is elected", [plays.first_election, plays.vote_without_clocks]),
+    _election_scene("an idle cluster keeps its leader", [plays.quiet]),
+    _election_scene("the leader crashes", [plays.leader_crashes]),
+    _election_scene("the first elections fail", [plays.failed_elections], NO_LEADER),
+    _election_scene("an old leader still sends heartbeats", [plays.old_heartbeats], NO_LEADER, size=5),
+    _election_scene(
         "two candidates ask the same server",
         [*_variants(plays.second_vote, product(("s2", "s1"), (0, 3, 12))), past_plays.lonely_leader],
         TWO_LEADERS,
     ),
-    NodeScene(
-        Milestone.ELECTIONS,
+    _election_scene(
         "a vote arrives in a later term",
         [*_variants(plays.late_vote, [(True,), (False,)]), plays.rival_gives_up],
         TWO_LEADERS,
     ),
-    NodeScene(
-        Milestone.ELECTIONS,
+    _election_scene(
         "votes of five servers are counted",
         [plays.vote_twice, plays.votes_of_two_terms, plays.candidates_with_one_vote],
         TWO_LEADERS,
         size=5,
     ),
-    NodeScene(Milestone.ELECTIONS, "two of four servers are no majority", [plays.halves], TWO_LEADERS, size=4),
-    NodeScene(
-        Milestone.ELECTIONS,
+    _election_scene("two of four servers are no majority", [plays.halves], TWO_LEADERS, size=4),
+    _election_scene(
         "a reply tells a leader of a later term",
         _variants(past_plays.news_of_a_later_term, [(0,), (1,), (-1,)]),
         TWO_LEADERS,
     ),
 )
 _REPLICATION: Final = NodeScene(Milestone.REPLICATION, UNSCORED_SCENE, [replication.copy_logs], needs_audit=False)
+_log_scene = partial(NodeScene, Milestone.LOG)
 _LOG: Final = (
-    NodeScene(
-        Milestone.LOG,
+    _log_scene(
         "a healthy cluster answers clients",
         [plays.commands, plays.longer_texts, client_plays.writes_without_effect, plays.write_without_clocks],
     ),
-    NodeScene(
-        Milestone.LOG,
+    _log_scene(
         "the leader crashes during a write",
         _variants(plays.leader_crashes_after_a_write, [(0,), (1,), (2,)]),
     ),
-    NodeScene(
-        Milestone.LOG,
+    _log_scene(
         "a follower catches up",
         [*_variants(plays.catching_up, [("s1",), ("s2",)]), plays.far_behind],
         NO_ANSWER,
     ),
-    NodeScene(
-        Milestone.LOG,
+    _log_scene(
         "a candidate lacks a committed entry",
         [
             *_variants(plays.short_candidate, [("s2",), ("s1",)]),
@@ -199,9 +194,8 @@ _LOG: Final = (
         ],
         LOST_WRITE,
     ),
-    NodeScene(Milestone.LOG, "replies arrive late", [plays.old_replies, plays.refusals_of_an_earlier_term], LOST_WRITE),
-    NodeScene(
-        Milestone.LOG,
+    _log_scene("replies arrive late", [plays.old_replies, plays.refusals_of_an_earlier_term], LOST_WRITE),
+    _log_scene(
         "an old leader has entries that are not committed",
         [
             *_variants(plays.conflict, [(1, 1, "s2"), (4, 1, "s3"), (2, 3, "s2"), (3, 2, "s3"), (4, 0, "s2")]),
@@ -211,14 +205,12 @@ _LOG: Final = (
             repair_plays.repair_after_a_no_op,
         ],
     ),
-    NodeScene(
-        Milestone.LOG,
+    _log_scene(
         "an old leader sends entries",
         _variants(plays.old_leader, product((1, 0), ("s3", "s2"))),
         LOST_WRITE,
     ),
-    NodeScene(
-        Milestone.LOG,
+    _log_scene(
         "a write arrives while a log is repaired",
         [
             *_variants(plays.write_during_repair, product((1, 2, 7), (0, 1), ("s2", "s3"), (0,))),
@@ -228,34 +220,29 @@ _LOG: Final = (
             *_variants(repair_plays.long_repair, [(1, False)]),
         ],
     ),
-    NodeScene(
-        Milestone.LOG,
+    _log_scene(
         "only one server can win, and another keeps asking for votes",
         _variants(plays.only_one_can_win, [("s1",), ("s2",)]),
         NO_LEADER,
     ),
-    NodeScene(
-        Milestone.LOG,
+    _log_scene(
         "two candidates ask a server that lags behind",
         _variants(plays.voter_lags_behind, [(False,), (True,)]),
         TWO_LEADERS,
         size=5,
     ),
-    NodeScene(
-        Milestone.LOG,
+    _log_scene(
         "entries arrive late",
         _variants(plays.old_requests, [(1, 1), (3, 2), (3, 99), (1, 99, 2)]),
         LOST_WRITE,
     ),
-    NodeScene(
-        Milestone.LOG,
+    _log_scene(
         "replies arrive twice, or in a later term",
         [plays.repeated_confirmation, plays.replies_of_an_earlier_term, plays.entry_on_a_minority],
         size=5,
     ),
-    NodeScene(Milestone.LOG, "each half of four servers gets a write", [plays.halves_with_writes], size=4),
-    NodeScene(
-        Milestone.LOG,
+    _log_scene("each half of four servers gets a write", [plays.halves_with_writes], size=4),
+    _log_scene(
         "an entry of an earlier term is on a majority (Figure 8)",
         [
             *_variants(plays.figure_8, [(1, 1, 0), (1, 1, 1), (1, 99, 0), (2, 2, 1), (12, 1, 0), (12, 2, 1)]),
@@ -263,8 +250,7 @@ _LOG: Final = (
         ],
         LOST_WRITE,
     ),
-    NodeScene(
-        Milestone.LOG,
+    _log_scene(
         "a write depends on a follower with entries of an old leader",
         [
             *_variants(past_plays.stale_follower, [(0,), (3,)]),
@@ -274,40 +260,35 @@ _LOG: Final = (
         LOST_WRITE,
         size=5,
     ),
-    NodeScene(
-        Milestone.LOG,
+    _log_scene(
         "the repair of a log is interrupted",
         _variants(past_plays.interrupted_repair, [(False,)]),
         LOST_WRITE,
     ),
 )
+_crash_scene = partial(NodeScene, Milestone.CRASHES)
 _CRASHES: Final = (
-    NodeScene(Milestone.CRASHES, "all servers crash", [plays.all_restart], LOST_WRITE),
-    NodeScene(
-        Milestone.CRASHES,
+    _crash_scene("all servers crash", [plays.all_restart], LOST_WRITE),
+    _crash_scene(
         "a server crashes during a write",
         _variants(plays.restart_during_a_write, product(("s1", "s2"), (0, 1, 2, 7))),
     ),
-    NodeScene(
-        Milestone.CRASHES,
+    _crash_scene(
         "a server crashes between two requests for its vote",
         [*_variants(plays.second_vote, product(("s2", "s1"), (0,), (True,))), plays.vote_in_a_known_term],
         TWO_LEADERS,
     ),
-    NodeScene(
-        Milestone.CRASHES,
+    _crash_scene(
         "old messages arrive after a restart",
         [plays.messages_after_a_restart, *_variants(past_plays.replies_from_before_a_restart, [(0,), (150,)])],
         advice=OLD_REPLIES,
     ),
-    NodeScene(
-        Milestone.CRASHES,
+    _crash_scene(
         "a server crashes, and hears from an old leader",
         _variants(plays.forgotten_term, product((0, 1), ("s3", "s2"))),
         LOST_WRITE,
     ),
-    NodeScene(
-        Milestone.CRASHES,
+    _crash_scene(
         "a server restarts with entries that are not committed",
         [
             *_variants(past_plays.restart_with_stale_entries, [(("s3",),), (("s1", "s3"),)]),
@@ -319,9 +300,9 @@ _CRASHES: Final = (
         LOST_WRITE,
     ),
 )
+_client_scene = partial(NodeScene, Milestone.CLIENTS)
 _CLIENTS: Final = (
-    NodeScene(
-        Milestone.CLIENTS,
+    _client_scene(
         "a request is sent again",
         [
             *_variants(client_plays.repeated_request, product(("APPEND", "SET"), ("s1", "s2"))),
@@ -336,8 +317,7 @@ _CLIENTS: Final = (
         ],
         EXECUTED_TWICE,
     ),
-    NodeScene(
-        Milestone.CLIENTS,
+    _client_scene(
         "clients read while the leader changes",
         [
             client_plays.read_at_old_leader,
@@ -347,23 +327,18 @@ _CLIENTS: Final = (
         ],
         STALE_READ,
     ),
-    NodeScene(
-        Milestone.CLIENTS,
+    _client_scene(
         "an old leader with one of four followers gets a read",
         [client_plays.read_with_one_follower],
         STALE_READ,
         size=5,
     ),
-    NodeScene(
-        Milestone.CLIENTS, "a follower that lags behind gets a read", [client_plays.read_at_a_follower], STALE_READ
-    ),
-    NodeScene(
-        Milestone.CLIENTS,
+    _client_scene("a follower that lags behind gets a read", [client_plays.read_at_a_follower], STALE_READ),
+    _client_scene(
         "a request arrives during an election",
         _variants(plays.second_vote, product(("s2", "s1"), (0,), (False,), ("GET", "APPEND"))),
     ),
-    NodeScene(
-        Milestone.CLIENTS,
+    _client_scene(
         "servers lead for the second time",
         _variants(
             past_plays.second_time,
@@ -377,19 +352,16 @@ _CLIENTS: Final = (
         STALE_READ,
     ),
     # Fixed seeds, the same for all students, to find mistakes that no scene tests.
-    NodeScene(
-        Milestone.CLIENTS,
+    _client_scene(
         "many faults follow each other",
         [*_variants(_random_run, product(range(1001, 1013))), *_variants(busy_plays.slow_follower, product(range(3)))],
     ),
-    NodeScene(
-        Milestone.CLIENTS,
+    _client_scene(
         "delays last up to minutes",
         [*_variants(long_delays, [(fault, seed) for seed, fault in enumerate(FAULTS)]), lost_requests, late_refusals],
         advice=AFTER_A_LONG_DELAY,
     ),
-    NodeScene(
-        Milestone.CLIENTS,
+    _client_scene(
         "two of five servers are cut off for minutes",
         _variants(long_delays, [(LongFault(Affected.MINORITY), len(FAULTS))]),
         size=5,

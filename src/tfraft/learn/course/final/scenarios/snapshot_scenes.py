@@ -19,7 +19,7 @@ from tfraft.learn.course.final.scenarios.long_logs import (
     until_snapshot,
     write,
 )
-from tfraft.learn.course.final.scenarios.scenes import NodeScene, random_play
+from tfraft.learn.course.final.scenarios.scenes import NodeScene, Play, random_play
 from tfraft.learn.course.final.symptoms import AFTER_A_LONG_DELAY, GROWING_SNAPSHOT, UNBOUNDED, Milestone
 from tfraft.learn.course.final.values import size_of
 from tfraft.learn.course.server import CANDIDATE
@@ -306,18 +306,18 @@ def _long_delays(world: DirectedNetwork, fault: LongFault, seed: int) -> None:
     long_delays(world, fault, seed, _outgrow_logs)
 
 
-def _scene(title: str, *plays: partial[None], size: int = 3) -> NodeScene:
+def _scene(title: str, *plays: Play, size: int = 3) -> NodeScene:
     return NodeScene(Milestone.SNAPSHOTS, title, plays, size=size)
 
 
 SNAPSHOT_SCENES: Final = (
-    _scene("the saved state stays bounded", partial(_same_keys)),
-    _scene("servers restart from their snapshots", partial(_restarts)),
+    _scene("the saved state stays bounded", _same_keys),
+    _scene("servers restart from their snapshots", _restarts),
     _scene(
         "a follower needs a snapshot",
         partial(_far_behind, more_writes=0),
         partial(_far_behind, more_writes=2),
-        partial(_restart_after_an_install),
+        _restart_after_an_install,
     ),
     _scene(
         "a request is sent again after a snapshot",
@@ -329,9 +329,9 @@ SNAPSHOT_SCENES: Final = (
         "an old snapshot arrives late",
         partial(_old_snapshot, has_newer=False),
         partial(_old_snapshot, has_newer=True),
-        partial(_overtaken_snapshot),
+        _overtaken_snapshot,
     ),
-    _scene("a snapshot ends before the log does", partial(_entries_after_the_snapshot), partial(_conflict)),
+    _scene("a snapshot ends before the log does", _entries_after_the_snapshot, _conflict),
     _scene(
         "an election follows a snapshot", partial(_stale_candidate, voter="s1"), partial(_stale_candidate, voter="s2")
     ),
@@ -340,7 +340,7 @@ SNAPSHOT_SCENES: Final = (
         partial(_in_a_later_term, is_behind=True),
         partial(_in_a_later_term, is_behind=False),
     ),
-    _scene("a follower passes a snapshot on", partial(_passed_on), size=5),
+    _scene("a follower passes a snapshot on", _passed_on, size=5),
     NodeScene(
         Milestone.SNAPSHOTS,
         "a busy leader has a slow follower",
