@@ -295,12 +295,8 @@ def _a_late_vote(world: Election) -> None:
 
 def _a_second_attempt(world: Election) -> None:
     """Votes of the first attempt must be gone in the second one."""
-    world.timeout("s1")
-    world.deliver("s1", "s2")
-    world.deliver("s2", "s1")
-    world.timeout("s1")
-    world.deliver_last("s1", "s3")
-    world.deliver("s3", "s1")
+    world.elect("s1", "s2")
+    world.elect("s1", "s3")
 
 
 def _votes_after_a_defeat(world: Election) -> None:
@@ -335,9 +331,7 @@ def _a_request_between_two_votes(world: Election) -> None:
 
 
 def _half_the_votes(world: Election) -> None:
-    world.timeout("s1")
-    world.deliver("s1", "s2")
-    world.deliver("s2", "s1")
+    world.elect("s1", "s2")
 
 
 def _an_old_leader(world: Election) -> None:
@@ -369,8 +363,7 @@ def _logs(world: Election) -> None:
 def _an_outdated_log(world: Election) -> None:
     """s3 misses a committed entry, and asks twice. s2 then needs its vote."""
     world.elect("s1")
-    world.write("s1")
-    world.catch_up("s1", "s2")
+    world.write("s1", copied_to=["s2"])
     world.timeout("s3")
     world.deliver_twice("s3", "s2")
     world.deliver_all()
@@ -379,11 +372,9 @@ def _an_outdated_log(world: Election) -> None:
 def _a_long_outdated_log(world: Election) -> None:
     """s1 has two entries that no other server has got. It misses a committed entry of the next term, and asks s3."""
     world.elect("s1")
-    world.write("s1")
-    world.write("s1")
+    world.write("s1", times=2)
     world.elect("s2")
-    world.write("s2")
-    world.catch_up("s2", "s3")
+    world.write("s2", copied_to=["s3"])
     world.elect("s1", "s3")
 
 

@@ -197,8 +197,7 @@ def _entries_text(request: AppendEntries) -> str:
 
 def _first_entries(world: Replication) -> None:
     world.elect("s1")
-    world.write("s1")
-    world.write("s1")
+    world.write("s1", times=2)
     for follower in ("s2", "s3", "s2", "s3"):
         world.replicate("s1", follower)
 
@@ -226,8 +225,7 @@ def _request_twice(world: Replication) -> None:
     """The second request overlaps with the first."""
     world.elect("s1")
     for _ in range(2):
-        world.write("s1")
-        world.write("s1")
+        world.write("s1", times=2)
         world.send("s1", "s2")
         world.deliver_twice("s1", "s2")
     world.deliver_twice("s2", "s1")
@@ -237,12 +235,9 @@ def _request_twice(world: Replication) -> None:
 def _a_part_of_the_entries(world: Replication) -> None:
     """The leader has committed more than it sends, and s3 has other entries after those that it gets."""
     world.elect("s1")
-    world.write("s1")
-    world.write("s1")
-    world.catch_up("s1", "s2")
+    world.write("s1", times=2, copied_to=["s2"])
     for max_entries in (0, 0, 0, 0, 1, 0, 1, 1, 0, 1, 1):
-        world.send("s1", "s3", max_entries)
-        world.deliver_all()
+        world.replicate("s1", "s3", max_entries=max_entries)
 
 
 def _conflict_in_the_middle(world: Replication) -> None:
@@ -258,8 +253,7 @@ def _conflict_in_the_middle(world: Replication) -> None:
 def _commit_beyond_the_request(world: Replication) -> None:
     """s2 has committed entry 2 when a request with the first entry alone brings a higher commit index."""
     world.elect("s1")
-    world.write("s1")
-    world.write("s1")
+    world.write("s1", times=2)
     for _ in range(2):
         world.catch_up("s1", "s3")
         world.write("s1")
@@ -284,8 +278,7 @@ def _late_heartbeat(world: Replication) -> None:
 def _late_commit_index(world: Replication) -> None:
     """Both requests confirm the whole log, and the one with the lower commit index arrives last."""
     world.elect("s1")
-    world.write("s1")
-    world.catch_up("s1", "s3")
+    world.write("s1", copied_to=["s3"])
     world.write("s1")
     world.send("s1", "s2")
     world.catch_up("s1", "s3")
@@ -300,8 +293,7 @@ def _heartbeat_before_old_entries(world: Replication) -> None:
     world.write("s1")
     world.replicate("s1", "s3")
     world.replicate("s1", "s2")
-    world.send("s1", "s2", 0)
-    world.deliver_all()
+    world.replicate("s1", "s2", max_entries=0)
 
 
 def _late_reply(world: Replication) -> None:
@@ -321,8 +313,7 @@ def _late_refusal(world: Replication) -> None:
     world.elect("s1")
     world.send("s1", "s2")
     world.deliver("s1", "s2")
-    world.write("s1")
-    world.catch_up("s1", "s2")
+    world.write("s1", copied_to=["s2"])
     for _ in range(4):
         world.copy("s2", "s1")
 
@@ -362,24 +353,19 @@ def _figure_3_7(world: Replication) -> None:
 def _a_leader_again(world: Replication) -> None:
     """What s1 knew in its first term is no longer true in its second: s2 has lost the entries."""
     world.elect("s1")
-    world.write("s1")
-    world.write("s1")
-    world.catch_up("s1", "s2")
+    world.write("s1", times=2, copied_to=["s2"])
     world.elect("s3", "s4", "s5")
     world.lose_all()
-    world.write("s3")
-    world.catch_up("s3", "s1", "s2")
+    world.write("s3", copied_to=["s1", "s2"])
     world.elect("s1", "s2", "s4")
-    world.write("s1")
-    world.catch_up("s1", "s4")
+    world.write("s1", copied_to=["s4"])
 
 
 def _a_new_leader(world: Replication) -> None:
     """The new leader has committed the first entry, and has a second entry of the old term."""
     world.elect("s1")
     for _ in range(2):
-        world.write("s1")
-        world.catch_up("s1", "s2")
+        world.write("s1", copied_to=["s2"])
     world.elect("s2", "s3")
     world.catch_up("s2", "s3")
 
@@ -392,8 +378,7 @@ def _all_requests() -> Iterator[CourseScene]:
 
     def play(matching: int, first: int, max_entries: int, world: Replication) -> None:
         world.elect("s1", "s2")
-        world.write("s1")
-        world.catch_up("s1", "s2")
+        world.write("s1", copied_to=["s2"])
         # The requests that s3 must refuse come once at the start, and once after a heartbeat has committed an entry.
         refused = range(matching + 2, 7)
         if first == 1 and max_entries == 1:

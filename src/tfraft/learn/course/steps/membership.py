@@ -273,8 +273,7 @@ def _the_cluster_grows_and_shrinks(world: Membership) -> None:
     _lead(world)
     for what in ("+s4", "+s5", "-s2"):
         _change(world, what)
-    world.write("s1")
-    world.catch_up("s1", "s3", "s4")
+    world.write("s1", copied_to=["s3", "s4"])
     _change(world, "-s5")
 
 
@@ -288,10 +287,8 @@ def _five_servers(world: Membership) -> None:
 def _followers_at_different_entries(world: Membership) -> None:
     _five_servers(world)
     for follower in ("s1", "s2"):
-        world.write("s5")
-        world.catch_up("s5", follower)
-    world.write("s5")
-    world.catch_up("s5", "s3")
+        world.write("s5", copied_to=[follower])
+    world.write("s5", copied_to=["s3"])
     world.catch_up("s5", "s1", "s2", "s3", "s4")
     world.change("s5", "-s1")
     world.catch_up("s5", "s2", "s3")
@@ -352,11 +349,9 @@ def _the_leader_is_removed(world: Membership) -> None:
 def _a_later_leader_is_removed(world: Membership) -> None:
     """The removal is committed together with the next entry."""
     _a_server_is_added(world)
-    world.write("s4")
-    world.catch_up("s4", "s1", "s2", "s3")
+    world.write("s4", copied_to=["s1", "s2", "s3"])
     world.change("s4", "-s4")
-    world.write("s4")
-    world.catch_up("s4", "s1", "s2", "s3")
+    world.write("s4", copied_to=["s1", "s2", "s3"])
 
 
 def _two_servers_remain(world: Membership) -> None:
@@ -367,8 +362,7 @@ def _two_servers_remain(world: Membership) -> None:
     world.write("s1")
     for _ in range(3):
         for follower in ("s2", "s3"):
-            world.send("s1", follower, 1)
-            world.deliver_all()
+            world.replicate("s1", follower, max_entries=1)
 
 
 def _an_unconfirmed_removal(world: Membership) -> None:
@@ -385,8 +379,7 @@ def _an_unconfirmed_removal(world: Membership) -> None:
 def _the_removed_leader_writes(world: Membership) -> None:
     """Only s2 gets the next entry, and then s3 is elected."""
     _an_unconfirmed_removal(world)
-    world.write("s1")
-    world.catch_up("s1", "s2")
+    world.write("s1", copied_to=["s2"])
     world.elect("s3", "s4")
 
 
@@ -413,8 +406,7 @@ def _a_change_is_undone(world: Membership) -> None:
     world.change("s1", "+s4")
     world.elect("s2", "s3")
     world.lose_all()
-    world.write("s2")
-    world.catch_up("s2", "s1")
+    world.write("s2", copied_to=["s1"])
 
 
 def _a_removed_server_answers(world: Membership) -> None:

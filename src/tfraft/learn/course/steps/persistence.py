@@ -264,10 +264,8 @@ def _election(world: Persistence) -> None:
 def _a_voter_restarts(world: Persistence) -> None:
     """s3 knows the term before it votes: it has refused s2, whose log is behind."""
     world.elect("s1")
-    world.write("s1")
-    world.catch_up("s1", "s3")
-    world.send("s1", "s3")
-    world.deliver_all()
+    world.write("s1", copied_to=["s3"])
+    world.replicate("s1", "s3")
     world.elect("s2", "s3")
     world.timeout("s1")
     world.deliver_last("s1", "s3")
@@ -279,16 +277,12 @@ def _entries_are_replaced(world: Persistence) -> None:
     """One entry of s1 is replaced, in a term that s1 has already saved. Then two entries of s2 are replaced by one."""
     world.elect("s1")
     for leader, follower, writes in (("s1", "s2", 1), ("s2", "s3", 2)):
-        for _ in range(writes):
-            world.write(leader)
+        world.write(leader, times=writes)
         world.timeout(follower)
         world.elect(follower, *(name for name in ("s3", "s4", "s5") if name != follower))
         world.lose_all()
-        for _ in range(4):
-            world.send(follower, leader, 0)
-            world.deliver_all()
-        world.write(follower)
-        world.catch_up(follower, leader)
+        world.replicate(follower, leader, times=4, max_entries=0)
+        world.write(follower, copied_to=[leader])
         world.restart(leader)
 
 
@@ -302,9 +296,7 @@ def _entries(world: Persistence) -> None:
 
 def _heartbeat_of_a_new_term(world: Persistence) -> None:
     """s3 learns of the term from the leader, not from a candidate."""
-    world.timeout("s1")
-    world.deliver("s1", "s2")
-    world.deliver("s2", "s1")
+    world.elect("s1", "s2")
     world.send("s1", "s3", 0)
     world.deliver_last("s1", "s3")
 
@@ -332,8 +324,7 @@ def _restarts(world: Persistence) -> None:
 def _restarts_twice(world: Persistence) -> None:
     """The disk must stay complete after a restart, and uncommitted entries must stay uncommitted."""
     world.elect("s1")
-    world.write("s1")
-    world.catch_up("s1", "s2", "s2")
+    world.write("s1", copied_to=["s2", "s2"])
     world.write("s1")
     for _ in range(2):
         world.restart("s1")

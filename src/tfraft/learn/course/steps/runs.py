@@ -161,8 +161,7 @@ def random_move(cluster: CourseWorld, rng: random.Random) -> None:
 
 def _write_and_replicate(cluster: CourseWorld, leaders: Sequence[Server], rng: random.Random) -> None:
     leader = rng.choice(leaders) if rng.random() < 0.3 else max(leaders, key=lambda server: server.current_term)
-    for _ in range(rng.choice((0, 1, 1, 1, 2))):
-        cluster.write(leader.server_id)
+    cluster.write(leader.server_id, times=rng.choice((0, 1, 1, 1, 2)))
     followers = _some_others(leader, rng)
     reached_count = rng.choice((0, 1, len(followers), len(followers)))
     cluster.catch_up(leader.server_id, *followers[:reached_count])

@@ -288,8 +288,7 @@ def _state_at(index: int) -> dict[str, str]:
 
 def _all_committed(world: Snapshots) -> None:
     world.elect("s1")
-    world.write("s1")
-    world.write("s1")
+    world.write("s1", times=2)
     world.replicate("s1", "s2", 2)
     world.snapshot("s2")
     world.snapshot("s1")
@@ -305,14 +304,12 @@ def _some_committed(world: Snapshots) -> None:
         world.write("s1")
         world.snapshot("s1")
         world.act("writes", "s1")
-        world.send("s1", "s2", 5)
-        world.deliver_all()
+        world.replicate("s1", "s2", max_entries=5)
 
 
 def _a_slow_follower(world: Snapshots) -> None:
     world.elect("s1")
-    world.write("s1")
-    world.write("s1")
+    world.write("s1", times=2)
     world.replicate("s1", "s2")
     world.snapshot("s1")
     world.replicate("s1", "s3")
@@ -340,16 +337,14 @@ def _a_late_snapshot(world: Snapshots) -> None:
 def _a_snapshot_after_entries(world: Snapshots) -> None:
     """The snapshot arrives again when s3 has committed later entries, but has no newer snapshot."""
     world.elect("s1")
-    world.write("s1")
-    world.catch_up("s1", "s2")
+    world.write("s1", copied_to=["s2"])
     world.send("s1", "s3")
     world.snapshot("s1")
     world.send("s1", "s3")
     world.deliver("s1", "s3")
     world.deliver("s3", "s1")
     for _ in range(3):
-        world.write("s1")
-        world.catch_up("s1", "s3")
+        world.write("s1", copied_to=["s3"])
     for _ in range(2):
         world.copy("s1", "s3")
     world.snapshot("s3")
@@ -359,8 +354,7 @@ def _a_snapshot_after_entries(world: Snapshots) -> None:
 def _more_than_the_snapshot(world: Snapshots) -> None:
     """s3 has acknowledged three entries, but the reply is slow, and the leader sends a snapshot of two, twice."""
     world.elect("s1")
-    for _ in range(3):
-        world.write("s1")
+    world.write("s1", times=3)
     world.send("s1", "s3")
     world.deliver("s1", "s3")
     world.send("s1", "s2", 2)
@@ -387,11 +381,9 @@ def _as_much_as_the_snapshot(world: Snapshots) -> None:
 
 def _other_entries(world: Snapshots) -> None:
     world.elect("s1", "s2")
-    world.write("s1")
-    world.catch_up("s1", "s2")
+    world.write("s1", copied_to=["s2"])
     world.snapshot("s1")
-    world.write("s1")
-    world.catch_up("s1", "s2")
+    world.write("s1", copied_to=["s2"])
     world.lose_all()
     world.replicate("s1", "s3")
 
@@ -416,8 +408,7 @@ def _all_snapshots() -> Iterator[CourseScene]:
 
     def play(committed: int, index: int, world: Snapshots) -> None:
         world.elect("s1", "s2")
-        world.write("s1")
-        world.catch_up("s1", "s2")
+        world.write("s1", copied_to=["s2"])
         world.act("send_from", "s1", "s3", "0", str(committed + 1))
         world.deliver_last("s1", "s3")
         for _ in range(2):  # The second time, s3 has later entries, and the last one is not committed.

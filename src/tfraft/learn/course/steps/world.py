@@ -181,18 +181,20 @@ class CourseWorld:
         """Everything in flight is lost."""
         self._act_on("loss", list(self.in_flight.values()))
 
-    def write(self, server_id: str) -> None:
-        """A client sends a command to a leader."""
-        self.act("write", server_id)
+    def write(self, leader_id: str, *, times: int = 1, copied_to: Sequence[str] = ()) -> None:
+        """A client sends commands to a leader, which then brings the followers in `copied_to` up to date."""
+        for _ in range(times):
+            self.act("write", leader_id)
+        self.catch_up(leader_id, *copied_to)
 
     def send(self, leader_id: str, target: str, max_entries: int = 9) -> None:
         """A leader sends AppendEntries with at most this many entries; without any, it is a heartbeat."""
         self.act("send", leader_id, target, str(max_entries))
 
-    def replicate(self, leader_id: str, target: str, times: int = 1) -> None:
+    def replicate(self, leader_id: str, target: str, times: int = 1, max_entries: int = 9) -> None:
         """A leader sends AppendEntries this many times. All requests and replies arrive."""
         for _ in range(times):
-            self.send(leader_id, target)
+            self.send(leader_id, target, max_entries)
             self.deliver_all()
 
     def catch_up(self, leader_id: str, *targets: str) -> None:
