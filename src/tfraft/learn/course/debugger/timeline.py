@@ -259,10 +259,10 @@ def _make_move(world: DirectedNetwork, move: OwnMove) -> None:
         host.is_fragile = False
     try:
         if text := _apply_move(world, move):
-            world.narrate("Tell", None, text)
+            world.tell(text)
     except Stalled as stalled:
         world.findings[stalled.finding.symptom] = stalled.finding
-        world.narrate("Tell", None, stalled.finding.facts)
+        world.tell(stalled.finding.facts)
 
 
 def _apply_move(world: DirectedNetwork, move: OwnMove) -> str:

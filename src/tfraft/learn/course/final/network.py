@@ -171,8 +171,7 @@ class NodeNetwork:
     def start(self) -> None:
         """Connect all servers, and start them."""
         self.connect(self.names)
-        for name in self.names:
-            self.restart(name)
+        self.restart_all()
 
     # --- Faults ---
 
@@ -210,6 +209,11 @@ class NodeNetwork:
         if host.role != "down":
             self.narrate("Restart", name, f"{name} {verb} in term {host.term}" if self.now_ms else "")
 
+    def restart_all(self) -> None:
+        """Restart the servers, one after the other."""
+        for name in self.names:
+            self.restart(name)
+
     def boot(self, name: str) -> None:
         """Start a server that is down."""
         self.hosts[name].is_up = True
@@ -220,9 +224,9 @@ class NodeNetwork:
         for packet in list(packets):
             self._call(packet.target, packet, "on_message", packet.source, packet.message)
 
-    def between(self, source: str, target: str) -> list[Packet]:
-        """All messages that `source` has sent to `target` so far."""
-        return [packet for packet in self.sent if packet.source == source and packet.target == target]
+    def between(self, source: str, target: str, since: int = 0) -> list[Packet]:
+        """The messages that `source` has sent to `target` so far, from the message number `since` on."""
+        return [packet for packet in self.sent[since:] if packet.source == source and packet.target == target]
 
     def in_flight(self) -> Iterator[Packet]:
         """The messages that are on their way, in the order of their arrival."""
@@ -497,8 +501,11 @@ class NodeNetwork:
     def narrate(self, action: str, name: str | None, text: str, state: Changes | None = None) -> None:
         """Add a step to the trace, and its text to the story."""
         self.events.append(Step(self.now_ms / 1000, action, name, state or {}, text=text))
-        if action == "Tell":
-            self._observe(self.events[-1])
+
+    def tell(self, text: str, at: str | None = None) -> None:
+        """Add a sentence of the scene to the story. `at` is the server that it concerns, if any."""
+        self.narrate("Tell", at, text)
+        self._observe(self.events[-1])
 
     def forget_contents(self, kept: int) -> None:
         """Free the saved values and logs of all but the last events. A run with a long log would need gigabytes."""

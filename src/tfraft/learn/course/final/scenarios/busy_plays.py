@@ -40,7 +40,7 @@ def slow_follower(world: DirectedNetwork, seed: int) -> None:
     world.run(rng.randrange(6) * TICK_MS)
     start = len(world.between("s1", "s3"))
     most_messages = len(world.sent) + MAX_MESSAGES // 4
-    world.narrate("Tell", None, "clients write without pause, and few messages reach s3")
+    world.tell("clients write without pause, and few messages reach s3")
     chance = rng.choice((4, 8, 16)) / writes
     while len(world.calls) < end and len(world.sent) < most_messages:
         _write_together(world, rng.randint(1, _MAX_CLIENTS))
@@ -56,9 +56,8 @@ def slow_follower(world: DirectedNetwork, seed: int) -> None:
 
 def _catch_up_with_noise(world: DirectedNetwork, rng: random.Random, late: list[Packet]) -> None:
     """Connect s3 to s1, and deliver old messages between the new ones."""
-    world.narrate("Tell", "s3", "old messages of s1 arrive at s3, between new ones")
-    world.connect(["s1", "s3"])
-    world.run_clocks(["s1"])
+    world.tell("old messages of s1 arrive at s3, between new ones", at="s3")
+    world.give_turn("s1", "s3")
     world.noise = rng.choice((rng, None))
     mix_in(world, rng, late)
     world.noise = None

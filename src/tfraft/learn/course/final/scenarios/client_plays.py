@@ -11,6 +11,7 @@ lead(a, *voters)    the same, and then write once. An earlier leader that is not
 request(a, verb)    send a new request, by default APPEND to the key x, and wait a limited time for its answer
 ask, ask_again      send a new request, or a *copy* of an earlier one with the same client and number, without waiting
 serve()             connect all servers, and require the answer to a new request
+give_turn(a, b)     connect only these servers, and let only the clock of a run
 connect(*groups)    replace all links; without arguments, cut them all
 between(a, b)       all messages that a has ever sent to b; `delayed` delivers them again, even over a cut link
 
@@ -36,8 +37,7 @@ def read_at_old_leader(world: DirectedNetwork) -> None:
     world.request("s3", "GET")
     world.request("s1", "GET", RETRY_MS)
     world.delayed(world.between("s3", "s1"))
-    world.connect(["s1", "s3"])
-    world.run_clocks(["s1"])
+    world.give_turn("s1", "s3")
     world.run(RETRY_MS)
 
 
@@ -48,8 +48,7 @@ def read_with_one_follower(world: DirectedNetwork) -> None:
     world.lead("s1", *world.names)
     world.run(RETRY_MS)
     world.lead("s3", "s4", "s5")
-    world.connect(["s1", "s2"])
-    world.run_clocks(["s1"])
+    world.give_turn("s1", "s2")
     for _ in range(2):
         world.request("s1", "GET", RETRY_MS)
     world.delayed(world.between("s2", "s1") * 2)
@@ -139,12 +138,11 @@ def repeated_request(world: DirectedNetwork, verb: str, leader: str, restarts: b
     world.loses_answers = True
     second = world.request("s1", verb, RETRY_MS)
     world.loses_answers = False
-    world.narrate("Tell", "s1", f"the answer to {second} is lost")
+    world.tell(f"the answer to {second} is lost", at="s1")
     world.request("s1", "GET")
     world.request("s1")
     if restarts:
-        for name in world.names:
-            world.restart(name)
+        world.restart_all()
     world.elect(leader, *world.names)
     for call in (second, second, first):
         world.ask_again(leader, call)

@@ -75,6 +75,16 @@ class DirectedNetwork(NodeNetwork):
         for name, host in self.hosts.items():
             host.clock_runs = name in names
 
+    def run_together(self, names: Sequence[str]) -> None:
+        """From now on, only these servers reach each other, and only their clocks run."""
+        self.connect(names)
+        self.run_clocks(names)
+
+    def give_turn(self, name: str, *others: str) -> None:
+        """From now on, only these servers reach each other, and only the clock of the first runs."""
+        self.connect([name, *others])
+        self.run_clocks([name])
+
     def elect(self, name: str, *voters: str, role: str = LEADER) -> None:
         """Try to give a server this role in the latest term, and stop before its next messages arrive.
 
@@ -88,8 +98,7 @@ class DirectedNetwork(NodeNetwork):
 
         def attempt() -> bool:
             """Run the election. Returns False if the voters have ignored the candidate."""
-            self.connect([name, *voters])
-            self.run_clocks([name])
+            self.give_turn(name, *voters)
             term = max(server.term for server in (host, *others))
             pre_votes = host.pre_votes
 
@@ -118,6 +127,11 @@ class DirectedNetwork(NodeNetwork):
         """Stop all clocks, and let a request and its reply arrive, even if each waits for a short timer."""
         self.run_clocks([])
         self.run(2 * (SHORT_MS + 2 * TICK_MS))
+
+    def lose_all(self) -> None:
+        """Cut all links and stop all clocks, and wait until the messages in flight are lost."""
+        self.connect()
+        self.settle()
 
     def heartbeat(self, leader: str) -> None:
         """Let only the leader's clock run, and stop it when it has sent something to a server that it reaches."""
@@ -188,9 +202,7 @@ class DirectedNetwork(NodeNetwork):
 
     def pile_up(self, name: str, call: ClientCall) -> None:
         """Give a leader that is cut off more copies of a request than most designs put into one message."""
-        self.narrate(
-            "Tell", name, f"{call.client} sends {call} to {name} {_PILE_UP_COPIES} more times, to make its log long"
-        )
+        self.tell(f"{call.client} sends {call} to {name} {_PILE_UP_COPIES} more times, to make its log long", at=name)
         for _ in range(_PILE_UP_COPIES):
             self.ask_again(name, call, in_story=False)
         self.run(TICK_MS)
@@ -198,15 +210,12 @@ class DirectedNetwork(NodeNetwork):
     def delayed(self, packets: Sequence[Packet]) -> None:
         """Deliver old messages of one link."""
         if packets:
-            self.narrate(
-                "Tell", packets[0].target, f"old messages of {packets[0].source} arrive at {packets[0].target}"
-            )
+            self.tell(f"old messages of {packets[0].source} arrive at {packets[0].target}", at=packets[0].target)
             self.repeat(packets)
 
     def serve(self, *names: str, verb: str = "APPEND", key: str = "x", text: str = "") -> None:
         """Connect these servers, by default all, and require answers to all open requests and to a new one."""
-        self.connect(names or self.names)
-        self.run_clocks(names or self.names)
+        self.run_together(names or self.names)
         self.require_answers(names or self.names, verb, key, text)
 
     # --- Progress ---
@@ -318,7 +327,7 @@ class DirectedNetwork(NodeNetwork):
                 self.restart(name)
         names = [name for name, host in self.hosts.items() if host.is_up] or self.names
         if len(self.links) < len(self.names) ** 2:
-            self.narrate("Tell", None, "all links work again")
+            self.tell("all links work again")
         self.connect(self.names)
         self.run_clocks(names)
         if milestone is Milestone.ELECTIONS:
@@ -402,7 +411,7 @@ class DirectedNetwork(NodeNetwork):
             if call.sent_at[0] <= point.events:
                 world._add_call(call.as_of(point.events))
         world.waiting = {call.client: call for call in world.calls if not call.is_answered}
-        world.narrate("Tell", None, "all servers crash")
+        world.tell("all servers crash")
         for name, host in world.hosts.items():
             is_late = host.has_late_save and name in group
             world.crash(name, "has crashed right after its last send, before it saved again" if is_late else "")

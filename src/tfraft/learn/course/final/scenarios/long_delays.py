@@ -131,7 +131,7 @@ def lost_requests(world: DirectedNetwork) -> None:
     start_ms = world.now_ms
     world.run_clocks([leader])
     _run_briefly(world, _MINUTE_MS, _MESSAGES_OF_A_MINUTE)
-    world.narrate("Tell", None, f"for {(world.now_ms - start_ms) / 1000:.0f} s, no message to s3 has arrived")
+    world.tell(f"for {(world.now_ms - start_ms) / 1000:.0f} s, no message to s3 has arrived")
     world.restart("s3")
     write(world, (leader, "s3"))
 
@@ -172,7 +172,7 @@ def _delay_an_election(world: DirectedNetwork, ms: int) -> None:
     voters = [name for name in world.names if name != "s3"]
     world.elect("s3", *world.names, role=CANDIDATE)
     world.elect("s1", *voters)
-    world.narrate("Tell", None, f"for {ms / 1000:g} s, s3 cannot run")
+    world.tell(f"for {ms / 1000:g} s, s3 cannot run")
     _let_pass(world, ms, (voters, _MESSAGES_AT_REST))
     world.run_clocks(voters)
     world.run(TICK_MS)
@@ -222,12 +222,12 @@ class _Delay:
                 world.crash(name)
         affected = self._affected
         text = trouble.value.format(join_names(affected)) if affected else "some clients wait for lost answers"
-        world.narrate("Tell", None, f"for {ms / 1000:g} s, {text}")
+        world.tell(f"for {ms / 1000:g} s, {text}")
         if trouble is Trouble.PAUSE:
             _let_pass(world, ms, (self._others, _MESSAGES_OF_ALL))
         else:
             _let_pass(world, ms, (world.names, _MESSAGES_OF_ALL), (self._affected, _MESSAGES_OF_AFFECTED))
-        world.narrate("Tell", None, f"{ms / 1000:g} s have passed")
+        world.tell(f"{ms / 1000:g} s have passed")
 
     def _ask_without_answers(self, *commands: tuple[str, str]) -> None:
         world = self._world
@@ -275,13 +275,12 @@ class _Delay:
         late = old_messages.between(self._majority)
         if self._rng.random() < 0.5:
             self._rng.shuffle(late)
-        world.narrate("Tell", None, f"old messages arrive, and then {join_names(self._majority)} reach each other")
+        world.tell(f"old messages arrive, and then {join_names(self._majority)} reach each other")
         world.repeat(packet for packet in late if packet.target not in self._affected)
         world.settle()
         if self._affected and not self._fault.keeps_leader:
             world.elect(self._affected[-1], *self._majority)  # A server that is behind gets the first chance.
-        world.connect(self._majority)
-        world.run_clocks(self._majority)
+        world.run_together(self._majority)
         return [packet for packet in late if packet.target in self._affected]
 
     def _ask_without_majority(self) -> None:
@@ -299,8 +298,7 @@ class _Delay:
     def _lose_next_attempt(self, name: str) -> None:
         """Let a server send once more, so that the fault ends when its wait for the next attempt is longest."""
         world = self._world
-        world.connect()
-        world.settle()
+        world.lose_all()
         before = len(world.sent)
         world.run_clocks([name])
         world.run(LONGEST_DELAY_MS, lambda: len(world.sent) > before)
@@ -315,16 +313,14 @@ class _Delay:
         world = self._world
         names = world.names
         world.require_leader(self._majority)
-        world.narrate("Tell", None, "all links work again")
-        world.connect(names)
-        world.run_clocks(names)
+        world.tell("all links work again")
+        world.run_together(names)
         world.run(RETRY_MS)
         world.elect(self._first_leader, *names)
         ms = _duration_ms(self._rng, RETRY_MS, LONGEST_DELAY_MS)
-        world.narrate("Tell", None, f"for {ms / 1000:g} s, no client sends anything")
+        world.tell(f"for {ms / 1000:g} s, no client sends anything")
         _let_pass(world, ms, (names, _MESSAGES_AT_REST))
-        world.connect(names)
-        world.run_clocks(names)
+        world.run_together(names)
         # One at a time, because the entry for one request could commit the others.
         for call in self._rng.sample(list(world.waiting.values()), len(world.waiting)):
             if not call.is_answered:
@@ -346,9 +342,7 @@ def _write_many(world: DirectedNetwork, names: Sequence[str], writes: int) -> No
             break
         _write_at_once(world, names, leader, min(writes - done, _WRITES_AT_ONCE))
     written = len(world.calls) - calls_before
-    world.narrate(
-        "Tell", None, f"meanwhile, {join_names(list(names))} have answered {written:,} more of the clients' writes"
-    )
+    world.tell(f"meanwhile, {join_names(list(names))} have answered {written:,} more of the clients' writes")
 
 
 def _write_at_once(world: DirectedNetwork, names: Sequence[str], leader: str, writes: int) -> None:

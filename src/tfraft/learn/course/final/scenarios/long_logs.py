@@ -75,8 +75,7 @@ def write(
     world: DirectedNetwork, names: Sequence[str], send: Callable[[DirectedNetwork, str], ClientCall] = next_write
 ) -> None:
     """Connect these servers, and require the answer to one more request. Other requests are not sent again."""
-    world.connect(names)
-    world.run_clocks(names)
+    world.run_together(names)
     call = send(world, world.require_leader(names))
     end_ms = world.now_ms + world.stall_timeout_ms
     # A follower that is far behind may need a heartbeat for each entry, which only the scenes about cost judge.
@@ -94,7 +93,7 @@ def fill(
     """Write until these servers have discarded their present entries, and the first has just taken a snapshot.
 
     Returns for each server the smallest size that it has saved without those entries."""
-    world.narrate("Tell", None, f"clients write until {' and '.join(names)} have replaced their entries by snapshots")
+    world.tell(f"clients write until {' and '.join(names)} have replaced their entries by snapshots")
     servers = [SavedSizes(world, name) for name in names]
     smallest: dict[str, int] = {}
     while not (servers[0].has_compacted and servers[0].has_discarded and len(smallest) == len(names)):
@@ -123,7 +122,7 @@ def until_snapshot(world: DirectedNetwork, *names: str) -> int:
 def approach_snapshot(world: DirectedNetwork, writes_left: int) -> None:
     """Elect s1 in a new cluster, and write until its second snapshot is about this many writes away."""
     world.elect("s1", *world.names)
-    world.narrate("Tell", None, "clients write until shortly before the second snapshot")
+    world.tell("clients write until shortly before the second snapshot")
     for _ in range(until_snapshot(world, *world.names) - writes_left):
         write(world, world.names)
     world.run(RETRY_MS // 2)

@@ -16,8 +16,7 @@ def news_of_a_later_term(world: DirectedNetwork, position: int) -> None:
     world.run(RETRY_MS // 2)
     old = world.between("s1", "s3")[position:][:1]
     world.elect("s3", "s2")
-    world.connect()
-    world.settle()
+    world.lose_all()
     before = len(world.between("s3", "s1"))
     world.delayed(old)
     world.settle()

@@ -32,8 +32,7 @@ def vote_without_clocks(world: DirectedNetwork) -> None:
     Most scenes begin like this, so a node that fails here would pass them without being tested."""
     world.elect("s1", *world.names)
     if "s1" not in world.leaders:
-        world.connect(world.names)
-        world.run_clocks(world.names)
+        world.run_together(world.names)
         world.require_leader(world.names)
         raise world.stalled(HELD_BACK, "s1 is not elected while the clocks of the others stand still")
 
@@ -60,7 +59,7 @@ def leader_crashes(world: DirectedNetwork) -> None:
 def failed_elections(world: DirectedNetwork) -> None:
     """All messages are lost for a while, so all servers become candidates."""
     world.connect()
-    world.narrate("Tell", None, "all messages are lost for a while")
+    world.tell("all messages are lost for a while")
     world.run(ATTEMPT_MS)
 
 
@@ -73,7 +72,7 @@ def old_heartbeats(world: DirectedNetwork) -> None:
     world.crash("s2")
     rest = ["s3", "s4", "s5"]
     world.connect(rest, one_way=product(["s1"], rest))
-    world.narrate("Tell", "s1", "the messages of s1 arrive again, but it receives none")
+    world.tell("the messages of s1 arrive again, but it receives none", at="s1")
     world.run_clocks(world.names)
     if all(world.hosts[name].term > world.hosts["s1"].term for name in rest):
         world.require_leader(rest)
@@ -137,8 +136,7 @@ def second_vote(world: DirectedNetwork, asked: str, ticks: int, crashes: bool = 
     world.hosts[asked].is_fragile = crashes
     world.elect("s1", "s2")
     world.run(ticks * TICK_MS)
-    world.connect()
-    world.settle()
+    world.lose_all()
     if crashes:
         world.restart(asked)
     if verb:
@@ -151,8 +149,7 @@ def vote_in_a_known_term(world: DirectedNetwork) -> None:
     for name in ("s2", "s1", "s1", "s3", "s3"):
         if world.hosts[name].term <= world.hosts["s2"].term:
             world.elect(name, "s1" if name == "s2" else "s2", role=CANDIDATE)
-            world.connect()
-            world.settle()
+            world.lose_all()
     world.connect(one_way=[("s3", "s2")])
     world.delayed(world.between("s2", "s3"))
     world.settle()
@@ -232,7 +229,7 @@ def far_behind(world: DirectedNetwork) -> None:
 
     Do not drop messages to make the repair last longer. The check cannot tell which of them are heartbeats, so a
     correct node would lose its leader."""
-    world.narrate("Tell", None, f"clients write {_MISSED_WRITES} times, while s3 is cut off")
+    world.tell(f"clients write {_MISSED_WRITES} times, while s3 is cut off")
     for _ in range(_MISSED_WRITES):
         write(world, ("s1", "s2"))
     leader = world.require_leader(("s1", "s2"))
@@ -256,9 +253,8 @@ def only_one_can_win(world: DirectedNetwork, winner: str) -> None:
     world.connect()
     world.run_clocks(["s3"])
     world.run(ATTEMPT_MS)
-    world.connect([winner, "s3"])
-    world.run_clocks([winner])
-    world.narrate("Tell", winner, f"s3 reaches {winner} again, and its last request for a vote keeps arriving")
+    world.give_turn(winner, "s3")
+    world.tell(f"s3 reaches {winner} again, and its last request for a vote keeps arriving", at=winner)
     host = world.hosts[winner]
     term = world.hosts["s3"].term
     request = world.between("s3", winner)[-1:]
@@ -378,8 +374,7 @@ def overtaken_candidate(world: DirectedNetwork) -> None:
     world.lead("s1", "s2", "s3")
     world.run(RETRY_MS)
     world.elect("s3", "s2", role=CANDIDATE)
-    world.connect(["s1", "s2"])
-    world.run_clocks(["s1"])
+    world.give_turn("s1", "s2")
     world.request("s1")
     world.ask_for_votes("s3", "s2")
     world.request("s3")
@@ -389,8 +384,7 @@ def voter_lags_behind(world: DirectedNetwork, catches_up: bool) -> None:
     """s2 has refused the entries of the winner, or has the first ones, so its log is no reason to refuse a vote."""
     world.lead("s5", "s1", "s3", "s4", writes=2)
     world.run(RETRY_MS)
-    world.connect()
-    world.settle()
+    world.lose_all()
     world.delay_timers("s1", "s2", "s3", "s4")
     world.elect("s3", "s2", "s4", role=CANDIDATE)
     world.elect("s1", "s2", "s4")
@@ -536,8 +530,7 @@ def all_restart(world: DirectedNetwork) -> None:
     for _ in range(2):
         world.serve()
         world.serve(verb="GET")
-        for name in world.names:
-            world.restart(name)
+        world.restart_all()
 
 
 def restart_during_a_write(world: DirectedNetwork, name: str, ticks: int) -> None:
@@ -558,8 +551,7 @@ def messages_after_a_restart(world: DirectedNetwork) -> None:
     """Each message finds a server that has forgotten why it was sent."""
     world.lead("s1", "s2", "s3")
     world.lead("s2", "s1", "s3")
-    for name in world.names:
-        world.restart(name)
+    world.restart_all()
     for source, target in product(world.names, repeat=2):
         world.delayed(world.between(source, target))
 
@@ -574,6 +566,5 @@ def forgotten_term(world: DirectedNetwork, writes: int, name: str) -> None:
     world.connect()
     world.restart(name)
     for leader, follower in (("s1", name), ("s2", "s3")):
-        world.connect([leader, follower])
-        world.run_clocks([leader])
+        world.give_turn(leader, follower)
         world.request(leader, ms=RETRY_MS)

@@ -100,8 +100,7 @@ def figure_8_after_restarts(world: DirectedNetwork) -> None:
     for _ in range(1 if _append_copies(world, 2) else _NO_OPS):
         world.restart("s1")
         world.elect("s1", "s2", "s3")
-        world.connect()
-        world.settle()
+        world.lose_all()
         if "s1" not in world.leaders or not host.saves:
             break
     world.elect("s3", "s2")
@@ -144,7 +143,7 @@ def _append_copies(world: DirectedNetwork, count: int) -> bool:
     call = _send_filler_write(world)
     world.run(SHORT_MS)
     saves = world.hosts["s1"].saves
-    world.narrate("Tell", "s1", f"{call.client} sends {call} to s1 {count} more times, to make its log long")
+    world.tell(f"{call.client} sends {call} to s1 {count} more times, to make its log long", at="s1")
     for _ in range(count):
         world.ask_again("s1", call, in_story=False)
     world.run(SHORT_MS + TICK_MS)
@@ -197,7 +196,7 @@ def _repair_slowly(world: DirectedNetwork, copies: int, loss: Loss) -> None:
     rest = ["s3", *world.names[4:]]
     call = world.strand("s3", 1)[0]
     world.connect(rest)
-    world.narrate("Tell", "s1", "some messages between s3 and s1 arrive again")
+    world.tell("some messages between s3 and s1 arrive again", at="s1")
     start = len(world.sent)  # Earlier requests have arrived, or are lost.
     for number in range(_SLOW_ROUNDS):
         request = _next_request(world, start)
@@ -219,10 +218,9 @@ def _repair_slowly(world: DirectedNetwork, copies: int, loss: Loss) -> None:
             start = len(world.sent)
     else:
         world.connect(["s1", *rest])
-        world.repeat(_sent_since(world, start, "s3", "s1"))
+        world.repeat(world.between("s3", "s1", since=start))
         world.run(ATTEMPT_MS, lambda: call.answered_by)
-    world.connect()
-    world.settle()
+    world.lose_all()
     world.elect("s2", "s1", *world.names[3:4])
     world.connect(world.names)
     world.request("s2")
@@ -231,8 +229,8 @@ def _repair_slowly(world: DirectedNetwork, copies: int, loss: Loss) -> None:
 
 def _next_request(world: DirectedNetwork, start: int) -> list[Packet]:
     world.run_clocks(["s3"])
-    world.run(RETRY_MS, lambda: _sent_since(world, start, "s3", "s1"))
-    return _sent_since(world, start, "s3", "s1")[:1]
+    world.run(RETRY_MS, lambda: world.between("s3", "s1", since=start))
+    return world.between("s3", "s1", since=start)[:1]
 
 
 def _replies_of_s1(world: DirectedNetwork, requests: Sequence[Packet]) -> list[Packet]:
@@ -240,8 +238,4 @@ def _replies_of_s1(world: DirectedNetwork, requests: Sequence[Packet]) -> list[P
     world.repeat(requests)
     world.run_clocks(["s1"])
     world.run(SHORT_MS)
-    return _sent_since(world, before, "s1", "s3")
-
-
-def _sent_since(world: DirectedNetwork, before: int, source: str, target: str) -> list[Packet]:
-    return [packet for packet in world.sent[before:] if packet.link == (source, target)]
+    return world.between("s1", "s3", since=before)

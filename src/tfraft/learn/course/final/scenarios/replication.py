@@ -42,7 +42,7 @@ def copy_logs(world: DirectedNetwork) -> None:
     world.request("s2", ms=TICK_MS)
     _require_copies(world, "s2", "s3", advice=NO_REPAIR)
     world.connect(world.names)
-    world.narrate("Tell", None, "all links work again")
+    world.tell("all links work again")
     _require_copies(world, "s2", "s1", advice=KEEPS_CONFLICT)
     if not any(call.is_answered for call in world.calls):
         _require_kept_entries(world, "s2", "s3")
@@ -83,7 +83,7 @@ def _require_comparing_terms(world: DirectedNetwork) -> None:
     world.elect("s3", "s2")
     world.request("s3", ms=RETRY_MS)
     world.connect(world.names)
-    world.narrate("Tell", None, "all links work again")
+    world.tell("all links work again")
     if world.run(ATTEMPT_MS, lambda: world.leaders == ["s3"]):
         _require_copies(world, "s3", "s1", advice=KEEPS_CONFLICT)
 
@@ -102,7 +102,7 @@ def _require_kept_entries(world: DirectedNetwork, leader: str, follower: str) ->
     old_packets = world.between(leader, follower)
     world.request(leader, ms=RETRY_MS)
     before = _shown_terms(world, follower) or []
-    world.narrate("Tell", follower, f"old messages of {leader} arrive at {follower}")
+    world.tell(f"old messages of {leader} arrive at {follower}", at=follower)
     for packet in old_packets:
         world.repeat([packet])
         after = _shown_terms(world, follower) or []
@@ -116,7 +116,7 @@ def _require_stepping_down(world: DirectedNetwork) -> None:
     world.elect("s3", role=CANDIDATE)
     world.elect("s1", "s2")
     world.connect(world.names)
-    world.narrate("Tell", None, "all links work again")
+    world.tell("all links work again")
     loser = world.hosts["s3"]
     has_stepped_down = world.run(ATTEMPT_MS, lambda: loser.role != CANDIDATE)
     if not has_stepped_down and "s1" in world.leaders and world.hosts["s1"].term == loser.term:

@@ -80,7 +80,7 @@ def _random_run(world: DirectedNetwork, seed: int) -> None:
     """Random faults and requests. Many follow each other so closely that the cluster cannot recover in between."""
     rng = random.Random(seed)
     if rng.random() < 0.6:
-        world.narrate("Tell", None, "messages are lost, repeated and delayed")
+        world.tell("messages are lost, repeated and delayed")
         world.noise = rng
     # A SET hides what was lost before it, so it has a key of its own.
     commands = [("APPEND", "x")] * 4 + [("GET", "x")] * 2 + [(rng.choice(("SET", "APPEND")), "y"), ("GET", "y")]
@@ -120,8 +120,7 @@ def _random_fault(world: DirectedNetwork, rng: random.Random) -> None:
         case "pair":
             followers = [other for other in names if other != leader]
             count = rng.choice((1, half))
-            world.connect([leader, *followers[:count]])
-            world.run_clocks([leader])
+            world.give_turn(leader, *followers[:count])
         case "split":
             one_way = [(names[-1], name)] if rng.randrange(2) == 1 else []
             world.connect(names[:half], names[half:], one_way=one_way)

@@ -55,7 +55,7 @@ def _lose_answers(world: DirectedNetwork, leader: str) -> list[ClientCall]:
     world.loses_answers = True
     calls = [world.request(leader, verb, RETRY_MS, key) for verb, key in (("APPEND", "x"), ("SET", "y"))]
     world.loses_answers = False
-    world.narrate("Tell", leader, f"the answers to {calls[0]} and {calls[1]} are lost")
+    world.tell(f"the answers to {calls[0]} and {calls[1]} are lost", at=leader)
     for key in "xy":
         world.request(leader, key=key)
     return calls
@@ -63,7 +63,7 @@ def _lose_answers(world: DirectedNetwork, leader: str) -> list[ClientCall]:
 
 def _catch_up(world: DirectedNetwork, leader: str, *followers: str) -> None:
     """Require a write that depends on these followers."""
-    world.narrate("Tell", leader, f"{leader} reaches only {' and '.join(followers)}")
+    world.tell(f"{leader} reaches only {' and '.join(followers)}", at=leader)
     write(world, (leader, *followers))
 
 
@@ -95,8 +95,7 @@ def _restarts(world: DirectedNetwork) -> None:
     for _ in range(2):
         world.request("s1")
     for leader in world.names:
-        for name in world.names:
-            world.restart(name)
+        world.restart_all()
         world.lead(leader, *world.names, writes=2)
         read_all(world, leader, *(name for name in world.names if name != leader))
 
@@ -113,8 +112,7 @@ def _repeated_request(world: DirectedNetwork, leader: str, restarts: bool) -> No
     fill(world, "s1", "s2")
     _catch_up(world, "s1", "s3")
     if restarts:
-        for name in world.names:
-            world.restart(name)
+        world.restart_all()
     world.lead(leader, *world.names)
     for call in calls:
         world.ask_again(leader, call)
@@ -157,9 +155,9 @@ class _SlowLink:
 
     def take(self) -> list[Packet]:
         """The messages since the last call."""
-        packets = self._world.sent[self._taken :]
+        packets = self._world.between(*self._ends, since=self._taken)
         self._taken = len(self._world.sent)
-        return [packet for packet in packets if packet.link == self._ends]
+        return packets
 
     def deliver(self) -> None:
         """Let these messages arrive."""
@@ -174,9 +172,7 @@ def _snapshot_behind_the_log(world: DirectedNetwork) -> list[Packet]:
     world.run(RETRY_MS // 2)
     world.settle()
     world.connect()
-    world.narrate(
-        "Tell", None, "clients write until s1 takes a snapshot; s3 gets each entry first, and confirms it last"
-    )
+    world.tell("clients write until s1 takes a snapshot; s3 gets each entry first, and confirms it last")
     to_s2 = _SlowLink(world, "s1", "s2")
     to_s3 = _SlowLink(world, "s1", "s3")
     from_s2 = _SlowLink(world, "s2", "s1")
@@ -218,8 +214,7 @@ def _overtaken_snapshot(world: DirectedNetwork) -> None:
     for names in (("s1", "s2"), ("s1", "s2"), ("s1", "s3"), world.names):
         write(world, names)
     snapshot = _snapshot_behind_the_log(world)
-    world.connect(["s1", "s3"])
-    world.run_clocks(["s1"])
+    world.give_turn("s1", "s3")
     world.run(RETRY_MS)
     world.delayed(snapshot)
     _take_over(world)
@@ -262,8 +257,7 @@ def _in_a_later_term(world: DirectedNetwork, is_behind: bool) -> None:
     If the snapshot has that later term, s3 wins although it is behind, or s2 refuses its entries for ever."""
     world.elect("s1", *world.names)
     period = until_snapshot(world, *world.names)  # The followers do not have this commit index yet.
-    world.connect(["s1", "s2"])
-    world.run_clocks(["s1", "s2"])
+    world.run_together(["s1", "s2"])
     for _ in range(min(period - 2, 140) if is_behind else 0):
         write(world, ("s1", "s2"))
     world.run(RETRY_MS // 2)

@@ -61,7 +61,7 @@ def with_fault(world: DirectedNetwork, history: Play, call: int, fault: str) -> 
     elif fault == LOSS:
         for packet in event.sent:
             world.drop(packet)
-        world.narrate("Tell", name, f"what {name} has just sent is lost")
+        world.tell(f"what {name} has just sent is lost", at=name)
     else:
         for packet in [packet for packet in world.in_flight() if packet.target == name]:
             world.drop(packet)
@@ -148,7 +148,7 @@ def _let_rivals_ask(world: DirectedNetwork, name: str, sender: str | None) -> No
 
 def _deliver_old_messages(world: DirectedNetwork, name: str) -> None:
     """Deliver a sample of the earlier messages to a server, including messages that were lost."""
-    world.narrate("Tell", name, f"old messages arrive at {name}")
+    world.tell(f"old messages arrive at {name}", at=name)
     world.repeat(_some_of(packet for packet in world.sent if packet.target == name))
 
 

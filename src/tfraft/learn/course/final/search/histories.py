@@ -85,8 +85,7 @@ def _rival(world: DirectedNetwork, writes: int, successor: str) -> None:
     """s3 is a candidate whose requests are on their way, while s1 wins the same term, and a successor the next."""
     world.elect("s3", "s2", role=CANDIDATE)
     _commit(world, "s1", "s2", writes=writes)
-    world.connect()
-    world.settle()
+    world.lose_all()
     if successor == "s1":
         world.restart("s1")
     _commit(world, successor, "s1", "s2", writes=1)
@@ -106,8 +105,7 @@ def _handover(world: DirectedNetwork, writes: int, successor: str) -> None:
     """s2 gets the last commit index of s1 only in the next term, together with a new entry. s3 gets nothing."""
     _depose_after(world, writes, rival="s3")
     world.elect(successor, "s1", "s2")
-    world.connect()
-    world.settle()
+    world.lose_all()
     _commit(world, successor, "s1", "s2", writes=1)
 
 
