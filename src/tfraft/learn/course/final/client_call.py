@@ -1,6 +1,6 @@
 """A request of a client, with the moments at which it was sent and answered. `__init__.py` defines moment."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import inf
 
 
@@ -46,17 +46,10 @@ class ClientCall:
 
     def as_of(self, moment: int) -> ClientCall:
         """A copy without what has happened after this number of events."""
-        call = ClientCall(self.position, self.client, self.number, self.command, self.sent_at[:])
-        call.first_server = self.first_server
-        call.leaders = self.leaders
-        while call.sent_at[-1] > moment:
-            call.sent_at.pop()
+        call = replace(self, sent_at=[at for at in self.sent_at if at <= moment])
         if self.answered_at <= moment:
-            call.answered_at = self.answered_at
-            call.answered_by = self.answered_by
-            call.result = self.result
-            call.has_outlived_leader = self.has_outlived_leader
-        return call
+            return call
+        return replace(call, answered_at=inf, answered_by="", result=None, has_outlived_leader=False)
 
     def __str__(self) -> str:
         return " ".join(_shortened(word) for word in self.command)

@@ -10,6 +10,7 @@ import random
 import string
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from itertools import chain
 from math import ceil, inf
@@ -139,8 +140,7 @@ class NodeNetwork:
         """The first finding of each kind."""
         self.observer: Observer | None = None
         """Called with the network after each event at which the debugger can stop."""
-        self.after_call: Callable[[Handled], None] | None = None
-        """Called after each call of the student's code. It may cause faults."""
+        self._after_call: Callable[[Handled], None] | None = None
         self.crash_after: int | None = None
         """If it is set, a server crashes when it has done this many saves, sends and replies in one call."""
         self.retired: set[str] = set()
@@ -174,6 +174,16 @@ class NodeNetwork:
         self.restart_all()
 
     # --- Faults ---
+
+    @contextmanager
+    def after_each_call(self, action: Callable[[Handled], None]) -> Iterator[None]:
+        """Within the block, `action` follows each call of the student's code. It may cause faults."""
+        outer = self._after_call
+        self._after_call = action
+        try:
+            yield
+        finally:
+            self._after_call = outer
 
     def connect(self, *groups: Iterable[str], one_way: Iterable[tuple[str, str]] = ()) -> None:
         """Replace all links. Servers in the same group reach each other, and `one_way` adds links (source, target)."""
@@ -390,8 +400,8 @@ class NodeNetwork:
             self.events.append(event)
             self._handle(event, function, arguments)
             self._observe(event)
-            if self.after_call is not None:
-                self.after_call(event)
+            if self._after_call is not None:
+                self._after_call(event)
 
     def _handle(self, event: Handled, function: str, arguments: tuple[Any, ...]) -> None:
         name = event.server

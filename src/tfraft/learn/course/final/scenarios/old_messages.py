@@ -1,6 +1,7 @@
 """Collects a few messages of each kind, so that each kind can arrive long after it was sent."""
 
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
 
 from tfraft.learn.course.final.network import Handled, NodeNetwork
 from tfraft.learn.course.final.program import Packet
@@ -21,20 +22,22 @@ class OldMessages:
 
     def between(self, names: Sequence[str]) -> list[Packet]:
         """Old messages among these servers, oldest first: the first and last of each kind, for each call so far."""
-        first: dict[_MessageKind, Packet] = {}
-        last: dict[_MessageKind, Packet] = {}
+        by_kind: defaultdict[_MessageKind, list[Packet]] = defaultdict(list)
         for event in self._world.events[self._seen_events :]:
             if not isinstance(event, Handled) or not event.sent:
                 continue
             cause = rough_size(event.received) if event.received else 0
             for packet in event.sent:
-                kind = packet.link, rough_size(packet), cause
-                first.setdefault(kind, packet)
-                last[kind] = packet
+                by_kind[packet.link, rough_size(packet), cause].append(packet)
         self._seen_events = len(self._world.events)
-        self._kept.update((packet.number, packet) for packet in (*first.values(), *last.values()))
+        self._kept |= first_and_last(by_kind.values())
         packets = (self._kept[number] for number in sorted(self._kept))
         return [packet for packet in packets if packet.source in names and packet.target in names]
+
+
+def first_and_last(kinds: Iterable[Sequence[Packet]]) -> dict[int, Packet]:
+    """The first and the last message of each kind, by their numbers."""
+    return {packet.number: packet for packets in kinds for packet in (packets[0], packets[-1])}
 
 
 def rough_size(packet: Packet) -> int:

@@ -4,8 +4,9 @@ A history is a short scripted run (see `histories.py`). To audit a server is to 
 requests, lead, and return all data.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from contextlib import AbstractContextManager
 from functools import partial
 from typing import Final
 
@@ -14,7 +15,7 @@ from tfraft.learn.course.final.network import Handled
 from tfraft.learn.course.final.program import Packet
 from tfraft.learn.course.final.scenarios.directed_network import DirectedNetwork
 from tfraft.learn.course.final.scenarios.long_logs import write
-from tfraft.learn.course.final.scenarios.old_messages import rough_size
+from tfraft.learn.course.final.scenarios.old_messages import first_and_last, rough_size
 from tfraft.learn.course.final.scenarios.scenes import Play
 from tfraft.learn.course.final.search.kinds import EventSorter, SearchEventKind
 from tfraft.learn.course.final.symptoms import NO_ANSWER
@@ -87,14 +88,13 @@ def _played_until(world: DirectedNetwork, history: Play, call: int, fault: str) 
             raise _Reached(event)
         arm()
 
-    world.after_call = count
+    arm()
     try:
-        arm()
-        history(world)
+        with world.after_each_call(count):
+            history(world)
     except _Reached as reached:
         return reached.event
     finally:
-        world.after_call = None
         world.crash_after = None
         world.loses_answers = False
     return None
@@ -117,19 +117,14 @@ def _audit(world: DirectedNetwork, name: str, partner: str, third: str) -> None:
         write(world, (name, third), partial(_read, key=key))
 
 
-@contextmanager
-def _ending_at_an_error(world: DirectedNetwork) -> Iterator[None]:
+def _ending_at_an_error(world: DirectedNetwork) -> AbstractContextManager[None]:
     """End the run when the student's code fails. That server stays down, so its only partner could only wait."""
 
     def end(event: Handled) -> None:
         if world.has_raised:
             raise world.stalled(NO_ANSWER, f"{event.server} has stopped")
 
-    world.after_call = end
-    try:
-        yield
-    finally:
-        world.after_call = None
+    return world.after_each_call(end)
 
 
 def _read(world: DirectedNetwork, leader: str, key: str) -> ClientCall:
@@ -154,13 +149,10 @@ def _deliver_old_messages(world: DirectedNetwork, name: str) -> None:
 
 def _some_of(packets: Iterable[Packet]) -> list[Packet]:
     """The first and the last message of each sender and rough size, the newest first."""
-    first: dict[tuple[str, int], Packet] = {}
-    last: dict[tuple[str, int], Packet] = {}
+    by_kind: defaultdict[tuple[str, int], list[Packet]] = defaultdict(list)
     for packet in packets:
-        key = packet.source, rough_size(packet)
-        first.setdefault(key, packet)
-        last[key] = packet
-    chosen = {packet.number: packet for packet in (*first.values(), *last.values())}
+        by_kind[packet.source, rough_size(packet)].append(packet)
+    chosen = first_and_last(by_kind.values())
     return [chosen[number] for number in sorted(chosen, reverse=True)]
 
 
@@ -168,12 +160,8 @@ def with_copies(world: DirectedNetwork, history: Play) -> None:
     """Play a whole history. After each new kind of event in a term, the server gets copies of its old messages.
 
     Then the servers go on without their leader, and each gets old messages once more, now in a later term."""
-    copier = _Copier(world)
-    world.after_call = copier.after_own_call
-    try:
+    with world.after_each_call(_Copier(world).after_own_call):
         history(world)
-    finally:
-        world.after_call = None
     leader, *others = sorted(world.names, key=lambda name: (name not in world.leaders, -world.hosts[name].term))
     with _ending_at_an_error(world):
         _audit(world, others[0], others[1], leader)
@@ -207,9 +195,8 @@ class _Copier:
     def _send_copies(self, name: str) -> None:
         world = self._world
         waiting = len(world.waiting)
-        world.after_call = self._after_copy
-        world.repeat(_some_of(self._received[name]))
-        world.after_call = self.after_own_call
+        with world.after_each_call(self._after_copy):
+            world.repeat(_some_of(self._received[name]))
         if len(world.waiting) < waiting:  # A copy has caused an answer, which a crash must not undo.
             world.checkpoint()
 

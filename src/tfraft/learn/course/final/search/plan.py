@@ -133,8 +133,5 @@ class FailureSearch:
             if key not in self._first_events or calls < self._first_events[key].call:
                 self._first_events[key] = _FirstEvent(calls, history, faults_for(sorter.actions))
 
-        world.after_call = note
-        try:
+        with world.after_each_call(note):
             self._histories[history].play(world)
-        finally:
-            world.after_call = None
