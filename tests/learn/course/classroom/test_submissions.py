@@ -19,8 +19,8 @@ def filled(folder, *names):
 
 
 def found(folder):
-    submissions = [read_submission(entry, "log") for entry in entries_of(folder, "log")[0]]
-    return {one.name: one.problem or one.file for one in submissions}
+    submissions = {entry.name: read_submission(entry, "log") for entry in entries_of(folder, "log")[0]}
+    return {name: one.problem or one.file for name, one in submissions.items()}
 
 
 @pytest.mark.parametrize(

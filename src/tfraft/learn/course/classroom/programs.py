@@ -48,7 +48,7 @@ def read_program(entry: StudentUpload, command: Sequence[str] = (), build: Seque
 
     Without a command, the commands are those of `language_in(entry)`."""
     upload_path = min((file.upload_path for file in entry.files.values()), default="")
-    empty = Submission(entry.name, upload_path, b"", {}, command=tuple(command), build=tuple(build))
+    empty = Submission(upload_path, b"", {}, command=tuple(command), build=tuple(build))
     try:
         return _for_commands(entry, empty) if command else _for_language(entry, empty)
     except Exception as error:  # A damaged archive can raise nearly anything.

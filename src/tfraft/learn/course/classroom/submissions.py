@@ -21,7 +21,6 @@ class Submission:
 
     If there is nothing to check, `problem` says why. With a `command`, `modules` are all files of the program."""
 
-    name: str
     file: str
     code: bytes
     modules: dict[str, bytes]
@@ -38,11 +37,11 @@ def read_submission(entry: StudentUpload, step: str) -> Submission:
         files = entry.files if has_file else files_of(entry)
         chosen = _file_of_step(files, step)
         code = files[chosen].read(MAX_FILE_BYTES)
-        return Submission(entry.name, files[chosen].upload_path, code, _modules_beside(chosen, files))
+        return Submission(files[chosen].upload_path, code, _modules_beside(chosen, files))
     except Exception as error:  # A damaged archive can raise nearly anything.
         upload_paths = [file.upload_path for path, file in entry.files.items() if not path.endswith("/")]
         problem = getattr(error, "strerror", None) or str(error) or repr(error)
-        return Submission(entry.name, min(upload_paths, default=""), b"", {}, problem)
+        return Submission(min(upload_paths, default=""), b"", {}, problem)
 
 
 def files_of(entry: StudentUpload) -> Files:
