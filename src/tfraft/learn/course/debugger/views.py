@@ -98,11 +98,11 @@ class TimelineView:
     def _form(self, number: int) -> Hashable | None:
         """A summary of an event without its numbers. None for a fault or for progress, which are never folded."""
         event = self._timeline.event(number)
-        result = self._result(number)
-        if not isinstance(event.what, Handled) or re.search("commits|snapshot|answers|fails|crashes", result):
+        is_routine = self._changes(number).keys() <= {"role", "timers"}
+        if not isinstance(event.what, Handled) or not is_routine:
             return None
         sends = tuple((packet.target, _outline(packet.message)) for packet in event.what.sent)
-        without_numbers = _NUMBER.sub("", f"{result} {event.what.printed}")
+        without_numbers = _NUMBER.sub("", f"{self._result(number)} {event.what.printed}")
         return title_of(event), without_numbers, sends
 
     def row(self, number: int) -> Document:
@@ -121,29 +121,33 @@ class TimelineView:
         return self._timeline.events[number - 2].servers[name] if number > 1 else ServerAfterEvent()
 
     def _result(self, number: int) -> str:
+        return ", ".join(self._changes(number).values())
+
+    def _changes(self, number: int) -> dict[str, str]:
+        """What an event has changed at its server: a few words for each topic."""
         event = self._timeline.event(number)
         if (call := event.call) is None:
-            return ""
+            return {}
         old = self._before(number, call.server)
         new = event.servers[call.server]
         if isinstance(call.result, Mistake):
-            return "fails"
+            return {"failure": "fails"}
         if new.role == "down":
-            return "crashes before the end of this event"
-        parts = []
+            return {"failure": "crashes before the end of this event"}
+        changes = {}
         if old.role != new.role or old.term != new.term:
-            parts.append(f"{new.role} in term {new.term}")
+            changes["role"] = f"{new.role} in term {new.term}"
         if old.shown and new.shown and old.role != "down":
             if new.shown.commit_index > old.shown.commit_index:
-                parts.append(f"commits {new.shown.commit_index}")
+                changes["commit"] = f"commits {new.shown.commit_index}"
             if new.shown.snapshot_index != old.shown.snapshot_index:
-                parts.append(f"snapshot at {new.shown.snapshot_index}")
+                changes["snapshot"] = f"snapshot at {new.shown.snapshot_index}"
         if not new.timers and (old.timers or old.role == "down"):
-            parts.append("has no timer")
+            changes["timers"] = "has no timer"
         clients = dict.fromkeys(client for kind, client, _ in call.result.effects if kind == "answer")
         if clients:
-            parts.append(f"answers {' '.join(clients)}")
-        return ", ".join(parts)
+            changes["answers"] = f"answers {' '.join(clients)}"
+        return changes
 
     # --- For the page ---
 
