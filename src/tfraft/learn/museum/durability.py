@@ -50,8 +50,7 @@ def entries_are_replaced_and_read_again(cluster: ScriptedCluster) -> None:
     cluster.elect("s2")
     cluster.heal()
     cluster.settle(0.3)
-    cluster.crash("s1")
-    cluster.start("s1")
+    cluster.restart("s1")
     cluster.settle()
 
 
@@ -59,8 +58,7 @@ def entries_are_replaced_and_read_again(cluster: ScriptedCluster) -> None:
 def a_term_comes_with_its_entries(cluster: ScriptedCluster) -> None:
     """s3 has missed the election, and learns of the new term with the first entry of the new leader."""
     cluster.establish_leader("s1")
-    cluster.crash("s1")
-    cluster.start("s1")
+    cluster.restart("s1")
     with cluster.drop_messages("s2", "s3"):
         cluster.elect("s2")
     cluster.settle(0.3)

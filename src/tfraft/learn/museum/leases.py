@@ -1,8 +1,12 @@
 """Bugs in lease reads, which rely on clocks instead of messages (§6.4.1)."""
 
+from collections.abc import Callable
+from operator import attrgetter
+
 from tfraft.core import reads
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import RequestHandle
+from tfraft.core.progress import Progress
 from tfraft.core.requests import Consistency, TransferLeadership
 from tfraft.core.state import RaftState
 from tfraft.learn.museum.exhibit import CLASSIC, OURS, Chapter
@@ -76,13 +80,19 @@ def keep_reading(cluster: ScriptedCluster, server: ServerId) -> None:
         cluster.settle(0.01)
 
 
+def has_lease(
+    raft: RaftState, length_s: float, begin: Callable[[Progress], float] = attrgetter("acked_sent_at")
+) -> bool:
+    """Whether a lease of this length is running. `begin` gives the time from which a follower counts for it."""
+    answered = {server: begin(progress) for server, progress in raft.progress.items()}
+    answered[raft.server_id] = raft.now
+    lease_end = raft.configuration.quorum_value(answered) + length_s
+    return raft.config.lease_reads and not raft.reads.lease_broken and raft.now < lease_end
+
+
 def is_lease_valid_for(raft: RaftState, timeouts: float) -> bool:
     """Whether a lease with a length of `timeouts` election timeouts is valid."""
-    answered = {server: progress.acked_sent_at for server, progress in raft.progress.items()}
-    answered[raft.server_id] = raft.now
-    lease_end = raft.configuration.quorum_value(answered) + timeouts * raft.config.election_timeout_s
-    allowed = raft.config.lease_reads and not raft.reads.lease_broken and raft.has_committed_in_term
-    return allowed and raft.now < lease_end
+    return raft.has_committed_in_term and has_lease(raft, timeouts * raft.config.election_timeout_s)
 
 
 @exhibit(reads, "lease_is_valid", "§6.4.1", CLASSIC, a_slow_leader_is_cut_off)
@@ -111,26 +121,15 @@ def a_lease_outlives_a_transfer(raft: RaftState) -> bool:
 def a_lease_begins_when_the_answer_comes(raft: RaftState) -> bool:
     """A follower's timeout starts when it receives the heartbeat, and its reply may take a second. If the lease starts
     with the reply, it ends a second after the timeout. It must start when the heartbeat was sent."""
-    answered = {server: progress.heard_at for server, progress in raft.progress.items()}
-    answered[raft.server_id] = raft.now
-    lease_end = (
-        raft.configuration.quorum_value(answered) + raft.config.election_timeout_s / raft.config.clock_drift_bound
-    )
-    return (
-        raft.config.lease_reads and not raft.reads.lease_broken and raft.has_committed_in_term and raft.now < lease_end
-    )
+    length_s = raft.config.election_timeout_s / raft.config.clock_drift_bound
+    return raft.has_committed_in_term and has_lease(raft, length_s, begin=attrgetter("heard_at"))
 
 
 @exhibit(reads, "lease_is_valid", "§6.4", CLASSIC, a_new_leader_has_an_old_commit_index)
 def a_lease_needs_no_entry_of_the_term(raft: RaftState) -> bool:
     """A lease proves that there is no other leader, but not which entries are committed. A new leader only knows this
     after an entry of its own term is committed."""
-    answered = {server: progress.acked_sent_at for server, progress in raft.progress.items()}
-    answered[raft.server_id] = raft.now
-    lease_end = (
-        raft.configuration.quorum_value(answered) + raft.config.election_timeout_s / raft.config.clock_drift_bound
-    )
-    return raft.config.lease_reads and not raft.reads.lease_broken and raft.now < lease_end
+    return has_lease(raft, raft.config.election_timeout_s / raft.config.clock_drift_bound)
 
 
 @exhibit(reads, "query", "§6.4.1", OURS, a_leader_is_paused)

@@ -171,6 +171,11 @@ class ScriptedCluster:
             self.world.hosts[server].start()
         self._set_election_timeouts()
 
+    def restart(self, *servers: ServerId) -> None:
+        """Crash these servers, and start them again at once."""
+        self.crash(*servers)
+        self.start(*servers)
+
     def pause(self, server: ServerId) -> None:
         """Pause a process."""
         self.world.hosts[server].pause()
