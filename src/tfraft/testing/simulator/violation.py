@@ -2,25 +2,22 @@
 
 from collections.abc import Iterable
 
+from tfraft.core.invariants import BrokenProperty
 
-class Violation(AssertionError):
-    """`rule` is the name of the broken rule, and `facts` describes the contradiction.
 
-    `caption` says the same for the readers of a trace, if the facts have details that only a programmer needs."""
+class Violation(BrokenProperty):
+    """Any broken rule, and not only one of Figure 3.2.
+
+    `caption` describes it for the readers of a trace, if the facts have details that only a programmer needs."""
 
     def __init__(self, rule: str, facts: str, caption: str = "") -> None:
-        super().__init__(f"{rule}: {facts}")
-        self.rule = rule
-        self.facts = facts
+        super().__init__(rule, facts)
         self.caption = caption or facts
 
     @property
     def verdict(self) -> str:
         """The sentence that follows the facts in reports. A rule's name alone would read as if the rule had held."""
         return f'This breaks the rule "{self.rule}".'
-
-    def __reduce__(self) -> tuple[type[Violation], tuple[str, str, str]]:
-        return Violation, (self.rule, self.facts, self.caption)
 
 
 def join_ids(servers: Iterable[str]) -> str:
