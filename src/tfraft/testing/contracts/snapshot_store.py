@@ -6,6 +6,7 @@ The base of a snapshot is the index and term of its last entry, with the configu
 import asyncio
 import threading
 from collections.abc import Awaitable, Callable
+from contextlib import closing
 from functools import partial
 from pathlib import Path
 
@@ -63,11 +64,8 @@ def run[T](new_store: NewStore, use: Callable[[SnapshotStore], Awaitable[T]]) ->
     Returns the snapshot that was loaded, and the result of `use`."""
 
     async def one_run() -> tuple[Snapshot | None, T]:
-        store = new_store()
-        try:
+        with closing(new_store()) as store:
             return store.load(), await use(store)
-        finally:
-            store.close()
 
     return asyncio.run(one_run())
 

@@ -69,14 +69,11 @@ def run(new_manager: NewManager, *steps: Step) -> Saved | None:
     """Run the server once, with these saves and trims. Returns the state that it has loaded at the start."""
 
     async def one_run() -> Saved | None:
-        manager = new_manager()
-        try:
+        with closing(new_manager()) as manager:
             found = manager.load()
             for step in steps:
                 assert await acknowledged(manager, step) is None
             return found
-        finally:
-            manager.close()
 
     return asyncio.run(one_run())
 
@@ -203,15 +200,13 @@ class StateManagerContract:
         self, manager: NewManager, first_index: int
     ) -> None:
         async def one_run() -> TfRaftError | None:
-            state = manager()
-            state.load()
-            try:
-                assert await acknowledged(state, Save(2, None, base=SNAPSHOT)) is None
-                return await acknowledged(state, Save(2, None, first_index, commands(b"x")))
-            except AssertionError as error:
-                return StorageFailed(str(error))
-            finally:
-                state.close()
+            with closing(manager()) as state:
+                state.load()
+                try:
+                    assert await acknowledged(state, Save(2, None, base=SNAPSHOT)) is None
+                    return await acknowledged(state, Save(2, None, first_index, commands(b"x")))
+                except AssertionError as error:
+                    return StorageFailed(str(error))
 
         assert isinstance(asyncio.run(one_run()), TfRaftError)
 
@@ -260,14 +255,11 @@ class StateManagerContract:
     def test_on_saved_is_called_once_and_on_the_event_loop(self, manager: NewManager) -> None:
         async def saves() -> None:
             calls: asyncio.Queue[tuple[int, TfRaftError | None]] = asyncio.Queue()
-            state = manager()
-            state.load()
-            try:
+            with closing(manager()) as state:
+                state.load()
                 for term in range(1, 6):
                     state.save(Save(term, None), lambda error: calls.put_nowait((threading.get_ident(), error)))
                     assert await asyncio.wait_for(calls.get(), 60) == (threading.get_ident(), None)
-            finally:
-                state.close()
             # A second call would happen now.
             await asyncio.sleep(0)
             assert calls.empty()
@@ -308,13 +300,10 @@ class StateManagerContract:
         """A copy of the files is what `kill -9` would leave. Whether they were synced cannot be tested here."""
 
         async def copy_while_open() -> None:
-            state = manager()
-            try:
+            with closing(manager()) as state:
                 state.load()
                 assert await acknowledged(state, Save(1, "n2", 1, commands(b"x"), FOUNDING)) is None
                 copy_at_one_moment(tmp_path / "disk", tmp_path / "copy")
-            finally:
-                state.close()
 
         asyncio.run(copy_while_open())
         if any((tmp_path / "disk").iterdir()):  # Otherwise, the state is in memory or on another machine.
