@@ -39,7 +39,6 @@ class ServerProcess:
     def __init__(self, server_id: ServerId, options: Sequence[str], log: Path) -> None:
         self.server_id = server_id
         self.log = log
-        self.starts = 0
         self._options = tuple(options)
         self._process: Process | None = None
 
@@ -74,7 +73,6 @@ class ServerProcess:
                 # Ctrl-C must reach only our own process.
                 start_new_session=True,
             )
-        self.starts += 1
 
     def expect_running(self) -> None:
         """Raise Unavailable, with the last line of its log, if the process has ended."""
