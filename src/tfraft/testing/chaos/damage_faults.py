@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from random import Random
 from typing import Final
@@ -80,21 +81,6 @@ async def is_repaired(cluster: ChaosCluster, server_id: ServerId) -> bool:
     return False
 
 
-async def bit_flip(cluster: ChaosCluster, rng: Random) -> str:
-    """Flip a bit in a random file of a server."""
-    return await damage_random_file(cluster, rng, flip_bit)
-
-
-async def truncation(cluster: ChaosCluster, rng: Random) -> str:
-    """Cut off the end of a random file of a server."""
-    return await damage_random_file(cluster, rng, truncate)
-
-
-async def file_loss(cluster: ChaosCluster, rng: Random) -> str:
-    """Delete a random file of a server."""
-    return await damage_random_file(cluster, rng, delete)
-
-
 async def wipe(cluster: ChaosCluster, rng: Random) -> str:
     """Delete all data of a server. It must not come back under its id, and is replaced."""
     victim = random_server(cluster, rng)
@@ -115,8 +101,8 @@ async def wipe(cluster: ChaosCluster, rng: Random) -> str:
 
 
 FAULTS: Final = (
-    ChaosFault("bit-flip", "a bit flips in a file of a server", bit_flip),
-    ChaosFault("cut-file", "a file of a server is truncated", truncation),
-    ChaosFault("lose-file", "a file of a server is deleted", file_loss),
+    ChaosFault("bit-flip", "a bit flips in a file of a server", partial(damage_random_file, damage=flip_bit)),
+    ChaosFault("cut-file", "a file of a server is truncated", partial(damage_random_file, damage=truncate)),
+    ChaosFault("lose-file", "a file of a server is deleted", partial(damage_random_file, damage=delete)),
     ChaosFault("wipe", "a server loses all its data, and is replaced", wipe),
 )

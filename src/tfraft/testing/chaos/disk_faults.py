@@ -9,6 +9,7 @@ from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.errors import Unavailable
+from tfraft.support.system.futures import wait_at_most
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster
 from tfraft.testing.chaos.disks import loop_device_obstacle
 from tfraft.testing.chaos.fault_definition import (
@@ -83,9 +84,7 @@ async def full(cluster: ChaosCluster, rng: Random) -> str:
     description = names_of(cluster, [victim])
     cluster.disks[victim].fill()
     try:
-        with suppress(TimeoutError):
-            async with asyncio.timeout(EXIT_TIMEOUT_S):
-                await cluster.servers[victim].wait_for_exit()
+        await wait_at_most(EXIT_TIMEOUT_S, cluster.servers[victim].wait_for_exit())
     finally:
         cluster.disks[victim].free()
     await restart_after_disk_error(cluster, victim)

@@ -7,6 +7,7 @@ import asyncio
 from collections.abc import Iterator, Sequence
 from random import Random
 
+from tfraft.support.system.futures import wait_at_most
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster
 from tfraft.testing.chaos.fault_definition import ChaosFault
 from tfraft.testing.chaos.run_recorder import RecordedFault, RunRecorder
@@ -42,7 +43,8 @@ class Nemesis:
 
     async def _inject_faults(self, faults: Sequence[ChaosFault], rng: Random) -> None:
         for fault in shuffled_repeatedly(faults, rng):
-            if await self._is_stopped_within(MEAN_PAUSE_S * 2 * rng.random()):
+            await wait_at_most(MEAN_PAUSE_S * 2 * rng.random(), self._stopping.wait())
+            if self._stopping.is_set():
                 return
             began_s = self._recorder.now()
             self.active[fault.name] = began_s
@@ -51,13 +53,6 @@ class Nemesis:
             finally:
                 del self.active[fault.name]
             self._recorder.injected_faults.append(RecordedFault(fault.name, targets, began_s, self._recorder.now()))
-
-    async def _is_stopped_within(self, pause_s: float) -> bool:
-        try:
-            async with asyncio.timeout(pause_s):
-                return await self._stopping.wait()
-        except TimeoutError:
-            return False
 
 
 def shuffled_repeatedly(faults: Sequence[ChaosFault], rng: Random) -> Iterator[ChaosFault]:
