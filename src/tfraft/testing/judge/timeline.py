@@ -13,10 +13,10 @@ from typing import Final
 from tfraft.support.html.html_document import html
 from tfraft.support.record import record
 from tfraft.support.terminal.escapes import escaped
+from tfraft.testing.judge.command_steps import is_read
 from tfraft.testing.judge.explanation import Explanation, linearize
 from tfraft.testing.judge.history import Operation
 from tfraft.testing.judge.linearization import Linearization
-from tfraft.testing.judge.models import COMMANDS
 from tfraft.testing.judge.operation_text import command_text, reply_text
 
 # Sizes in pixels.
@@ -139,10 +139,9 @@ def _drawn(bar: TimelineBar, positions: Sequence[float], is_impossible: bool) ->
     operation = bar.operation
     left = positions[bar.start]
     top = bar.row * _ROW_HEIGHT + 2
-    is_read = all(COMMANDS[words[0]].reads for words in operation.commands)
     if is_impossible:
         css_classes = ["bad"]
-    elif is_read:
+    elif is_read(operation):
         css_classes = ["b"]
     else:
         css_classes = ["a"]
@@ -172,7 +171,9 @@ def _svg(width: float, height: int, parts: Iterable[str], label: str) -> str:
 
 
 def page_of(name: str, explanation: Explanation, history: Sequence[Operation]) -> str:
-    """The page for a history file. `history` has all known operations on the same keys up to the impossible answer."""
+    """The page for a history file.
+
+    `history` has all known operations on the same keys up to the impossible answer, sorted by invocation time."""
     operation = explanation.operation
     counterexample = explanation.counterexample
     parts = [
@@ -181,21 +182,12 @@ def page_of(name: str, explanation: Explanation, history: Sequence[Operation]) -
         "<p>Each bar is an operation, from request to reply. A bar with an open end has no reply. "
         "The dots are the moments at which a single correct server could have executed them, and the line shows their "
         "order. There is no such moment for the red operation.</p>",
-        timeline(
-            "The contradiction", last_of(counterexample, MAX_CONTRADICTING), explanation.linearization, explanation
-        ),
+        timeline("The contradiction", counterexample[-MAX_CONTRADICTING:], explanation.linearization, explanation),
     ]
     if len(counterexample) > MAX_CONTRADICTING:
         left_out = len(counterexample) - MAX_CONTRADICTING
         parts.append(f'<p class="faint">{left_out:,} earlier operations are not shown.</p>')
     if len(history) > len(counterexample):
         linearization = linearize([other for other in history if other is not operation])
-        parts.append(
-            timeline("All operations on the same keys", last_of(history, MAX_CONTEXT), linearization, explanation)
-        )
+        parts.append(timeline("All operations on the same keys", history[-MAX_CONTEXT:], linearization, explanation))
     return html(f"{name} is not linearizable", parts)
-
-
-def last_of(operations: Sequence[Operation], most: int) -> list[Operation]:
-    """The latest `most` operations. `operations` must be sorted by invocation time."""
-    return list(operations[-most:])
