@@ -8,7 +8,7 @@ from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.errors import StorageFailed, TfRaftError
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.machine.disk import SimulatedState, VirtualDisk
+from tfraft.testing.simulator.machine.disk import DiskAccess, SimulatedState, VirtualDisk
 from tfraft.testing.simulator.violation import Violation
 
 
@@ -36,9 +36,8 @@ class Machine:
         self.watch = Watch()
         self.disk = VirtualDisk("s1", self.watch)
         self.results: list[TfRaftError | None] = []
-        self.state = SimulatedState(
-            self.disk, self.loop, lambda kind, callback, *args: callback(*args), lambda: 0.01, lambda: survives
-        )
+        access = DiskAccess(self.disk, self.loop, lambda kind, callback, *args: callback(*args), lambda: 0.01)
+        self.state = SimulatedState(access, lambda: survives)
 
     def save(self, save: Save) -> None:
         self.state.save(save, self.results.append)

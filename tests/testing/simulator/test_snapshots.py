@@ -7,7 +7,7 @@ from tfraft.adapters.checksum import crc32c
 from tfraft.core.base import Base, Snapshot
 from tfraft.errors import CorruptSnapshot, StorageFailed, TfRaftError
 from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.machine.disk import VirtualDisk
+from tfraft.testing.simulator.machine.disk import DiskAccess, VirtualDisk
 from tfraft.testing.simulator.machine.snapshots import PIECE_BYTES, SimulatedSnapshots, SimulatedWriter
 from tfraft.testing.simulator.violation import Violation
 
@@ -25,9 +25,8 @@ class Machine:
         self.results: list[object] = []
         self.kinds: list[str] = []
         self.damaged = False
-        self.store = SimulatedSnapshots(
-            self.disk, self.loop, self.run, lambda: 0.01, lambda: survives, lambda: self.damaged
-        )
+        access = DiskAccess(self.disk, self.loop, self.run, lambda: 0.01)
+        self.store = SimulatedSnapshots(access, lambda: survives, lambda: self.damaged)
 
     def run(self, kind: str, callback: object, *args: object) -> None:
         self.kinds.append(kind)

@@ -10,6 +10,7 @@ from array import array
 from collections import deque
 from collections.abc import Callable
 from copy import copy
+from dataclasses import dataclass
 from typing import Final, Protocol
 
 from tfraft.core.base import NO_BASE, Base, Snapshot
@@ -186,25 +187,49 @@ class VirtualDisk:
         self.snapshot_data = b""
 
 
+@dataclass(slots=True)
+class DiskAccess:
+    """The way of a node to its disk during one life, for its log or for its snapshots.
+
+    `run` runs a callback of the node, and `duration_s` draws the time of an operation on a healthy disk."""
+
+    disk: VirtualDisk
+    loop: VirtualLoop
+    run: Run
+    duration_s: Callable[[], float]
+    _timer: Timer | None = None
+
+    def begin(self, complete: Callable[[], None]) -> None:
+        """Call `complete` after the time of an operation, but not while the disk is stalled."""
+        self._timer = self.loop.call_later(self.duration_s() * self.disk.slowness, self._end, complete)
+
+    def _end(self, complete: Callable[[], None]) -> None:
+        if self.loop.now < self.disk.stalled_until:
+            self._timer = self.loop.call_at(self.disk.stalled_until, self._end, complete)
+        else:
+            complete()
+
+    def cancel(self) -> None:
+        """Never complete the operation that was begun last."""
+        if self._timer is not None:
+            self._timer.cancel()
+
+
 class SimulatedState:
     """The StateManager of a node between a start and a crash."""
 
-    def __init__(
-        self, disk: VirtualDisk, loop: VirtualLoop, run: Run, save_time_s: Callable[[], float], survives: Draw
-    ) -> None:
-        self._disk = disk
-        self._loop = loop
-        self._run = run
-        self._save_time_s = save_time_s
+    def __init__(self, access: DiskAccess, survives: Draw) -> None:
+        self._access = access
+        self._disk = access.disk
+        self._run = access.run
         self._survives = survives
         self._under_way: deque[tuple[Save | Base, OnSaved]] = deque()
         """Saves, and bases for trimming, in order of arrival."""
-        self._timer: Timer | None = None
 
     @property
     def syncs(self) -> int:
         """See `CountsSyncs`."""
-        return self._disk.syncs_at(self._loop.now)
+        return self._disk.syncs_at(self._access.loop.now)
 
     @property
     def trims(self) -> bool:
@@ -230,16 +255,10 @@ class SimulatedState:
     def _put(self, work: Save | Base, on_saved: OnSaved) -> None:
         self._under_way.append((work, on_saved))
         if len(self._under_way) == 1:
-            self._begin()
-
-    def _begin(self) -> None:
-        self._timer = self._loop.call_later(self._save_time_s() * self._disk.slowness, self._complete)
+            self._access.begin(self._complete)
 
     def _complete(self) -> None:
         disk = self._disk
-        if self._loop.now < disk.stalled_until:
-            self._timer = self._loop.call_at(disk.stalled_until, self._complete)
-            return
         work, on_saved = self._under_way[0]
         if disk.failing:
             disk.failing = False
@@ -249,7 +268,7 @@ class SimulatedState:
         self._under_way.popleft()
         self._disk.take(work)
         if self._under_way:
-            self._begin()
+            self._access.begin(self._complete)
         self._run("saved" if isinstance(work, Save) else "trimmed", on_saved, None)
 
     def crash(self) -> None:
@@ -265,8 +284,6 @@ class SimulatedState:
 
     def close(self) -> None:
         """Complete the operations in progress. The disk does not change afterwards."""
-        if self._timer is not None:
-            self._timer.cancel()
-            self._timer = None
+        self._access.cancel()
         while self._under_way:
             self._disk.take(self._under_way.popleft()[0])

@@ -10,9 +10,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from tfraft.adapters.state.worker import Work, do_nothing
-from tfraft.testing.simulator.loops.node_loop import Run
-from tfraft.testing.simulator.loops.virtual_loop import Timer, VirtualLoop
-from tfraft.testing.simulator.machine.disk import VirtualDisk
+from tfraft.testing.simulator.machine.disk import DiskAccess
 from tfraft.testing.simulator.machine.vfs import VirtualFiles
 from tfraft.testing.simulator.random_streams import Draw
 
@@ -51,56 +49,38 @@ class VirtualWorker:
     `record_result` is called with each result as soon as it exists, even if the node never receives it. It returns the
     kind of event under which the node's callback runs."""
 
-    def __init__(
-        self,
-        disk: VirtualDisk,
-        files: VirtualFiles,
-        loop: VirtualLoop,
-        run: Run,
-        time_s: Callable[[], float],
-        record_result: Callable[[str, Any], str],
-    ) -> None:
+    def __init__(self, access: DiskAccess, files: VirtualFiles, record_result: Callable[[str, Any], str]) -> None:
         self.kind = ""
-        self._disk = disk
+        self._access = access
         self._files = files
-        self._loop = loop
-        self._run = run
-        self._time_s = time_s
         self._record_result = record_result
         self._tasks: deque[Task] = deque()
-        self._timer: Timer | None = None
 
     def submit[T](self, work: Callable[[], T], on_done: Callable[[T], None], afterwards: Work = do_nothing) -> None:
         """See `TaskRunner`."""
         self._tasks.append(Task(self.kind, work, on_done, afterwards))
         if len(self._tasks) == 1:
-            self._begin()
+            self._access.begin(self._complete)
 
     def wait(self) -> None:
         """No effect: virtual time does not advance during a call."""
 
-    def _begin(self) -> None:
-        self._timer = self._loop.call_later(self._time_s() * self._disk.slowness, self._complete)
-
     def _complete(self) -> None:
-        if self._loop.now < self._disk.stalled_until:
-            self._timer = self._loop.call_at(self._disk.stalled_until, self._complete)
-            return
         task = self._tasks.popleft()
-        if self._disk.failing:
-            self._disk.failing = False
+        if self._access.disk.failing:
+            self._access.disk.failing = False
             self._files.failing = "any"
         outcome = task.work()
         self._files.failing = ""
         kind = self._record_result(task.kind, outcome)
         if self._tasks:
-            self._begin()
-        self._run(kind, task.on_done, outcome)
+            self._access.begin(self._complete)
+        self._access.run(kind, task.on_done, outcome)
         task.afterwards()
 
     def crash(self, draw: Draw) -> None:
         """Interrupt the operations in progress, as in a crash of the process or the machine."""
-        self._stop()
+        self._access.cancel()
         self._files.steps_left = int(draw() * STEPS_BEFORE_A_CRASH)
         while self._tasks and self._files.steps_left > 0:
             task = self._tasks.popleft()
@@ -110,13 +90,8 @@ class VirtualWorker:
 
     def close(self) -> None:
         """Complete the operations in progress without notifying the node."""
-        self._stop()
+        self._access.cancel()
         while self._tasks:
             task = self._tasks.popleft()
             self._record_result(task.kind, task.work())
             task.afterwards()
-
-    def _stop(self) -> None:
-        if self._timer is not None:
-            self._timer.cancel()
-            self._timer = None

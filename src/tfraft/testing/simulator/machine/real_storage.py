@@ -19,9 +19,7 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save, Saved
 from tfraft.errors import CorruptState, TfRaftError
 from tfraft.ports import OnRead, OnSaved, OnSnapshot
-from tfraft.testing.simulator.loops.node_loop import Run
-from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.machine.disk import VirtualDisk
+from tfraft.testing.simulator.machine.disk import DiskAccess
 from tfraft.testing.simulator.machine.file_workers import ImmediateWorker, VirtualWorker
 from tfraft.testing.simulator.machine.vfs import CrashMode, VirtualFiles
 from tfraft.testing.simulator.random_streams import Draw, pick
@@ -73,23 +71,15 @@ def log_on(server: ServerId, files: VirtualFiles, worker: TaskRunner) -> WalStat
 class RealState:
     """The StateManager of a node between a start and a crash, using the real write-ahead log."""
 
-    def __init__(
-        self,
-        disk: VirtualDisk,
-        device: Device,
-        loop: VirtualLoop,
-        run: Run,
-        save_time_s: Callable[[], float],
-        draw: Draw,
-    ) -> None:
+    def __init__(self, access: DiskAccess, device: Device, draw: Draw) -> None:
         self.aside: Path | None = None
         """The directory to which a damaged log was moved."""
-        self._disk = disk
+        self._disk = access.disk
         self._device = device
-        self._loop = loop
+        self._loop = access.loop
         self._draw = draw
-        self._worker = VirtualWorker(disk, device.files, loop, run, save_time_s, self._record_result)
-        self._log = log_on(disk.server_id, device.files, self._worker)
+        self._worker = VirtualWorker(access, device.files, self._record_result)
+        self._log = log_on(access.disk.server_id, device.files, self._worker)
 
     @property
     def syncs(self) -> int:
@@ -168,19 +158,11 @@ class RealSnapshots:
     """The SnapshotStore of a node between a start and a crash, with files next to the log of `state`."""
 
     def __init__(
-        self,
-        disk: VirtualDisk,
-        device: Device,
-        loop: VirtualLoop,
-        run: Run,
-        piece_time_s: Callable[[], float],
-        draw: Draw,
-        is_damaged: Callable[[], bool],
-        state: RealState,
+        self, access: DiskAccess, device: Device, draw: Draw, is_damaged: Callable[[], bool], state: RealState
     ) -> None:
-        self.disk = disk
+        self.disk = access.disk
         self.device = device
-        self.worker = VirtualWorker(disk, device.files, loop, run, piece_time_s, self._record_result)
+        self.worker = VirtualWorker(access, device.files, self._record_result)
         self.is_damaged = is_damaged
         """Whether a snapshot from the leader is damaged when it is complete."""
         self._draw = draw

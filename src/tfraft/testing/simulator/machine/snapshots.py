@@ -7,9 +7,7 @@ from tfraft.adapters.checksum import crc32c
 from tfraft.core.base import Base, Snapshot
 from tfraft.errors import CorruptSnapshot, SnapshotDoesNotFit, StorageFailed, TfRaftError
 from tfraft.ports import OnRead, OnSaved, OnSnapshot
-from tfraft.testing.simulator.loops.node_loop import Run
-from tfraft.testing.simulator.loops.virtual_loop import VirtualLoop
-from tfraft.testing.simulator.machine.disk import KEPT_IN_A_CRASH, VirtualDisk
+from tfraft.testing.simulator.machine.disk import KEPT_IN_A_CRASH, DiskAccess
 from tfraft.testing.simulator.random_streams import Draw
 from tfraft.testing.simulator.violation import Violation
 from tfraft.testing.simulator.wording import snapshot_in_words
@@ -21,21 +19,11 @@ PIECE_BYTES: Final = 97
 class SimulatedSnapshots:
     """The SnapshotStore of a node between a start and a crash."""
 
-    def __init__(
-        self,
-        disk: VirtualDisk,
-        loop: VirtualLoop,
-        run: Run,
-        piece_time_s: Callable[[], float],
-        survives: Draw,
-        is_damaged: Callable[[], bool],
-    ) -> None:
-        self.disk = disk
+    def __init__(self, access: DiskAccess, survives: Draw, is_damaged: Callable[[], bool]) -> None:
+        self.disk = access.disk
         self.is_damaged = is_damaged
         """Whether a snapshot from the leader is damaged when it is complete."""
-        self._loop = loop
-        self._run = run
-        self._piece_time_s = piece_time_s
+        self._access = access
         self._survives = survives
         self._finishing: list[SimulatedWriter] = []
         self._is_closed = False
@@ -62,7 +50,7 @@ class SimulatedSnapshots:
 
         def read() -> None:
             data = self.disk.snapshot_data[offset : offset + size_bytes] if self.disk.snapshot == snapshot else None
-            self._run("piece read", on_read, data)
+            self._access.run("piece read", on_read, data)
 
         self.later(read)
 
@@ -95,15 +83,11 @@ class SimulatedSnapshots:
     def later(self, work: Callable[[], None]) -> None:
         """Run `work` when the disk is ready, unless the node is gone by then."""
 
-        def run_when_ready() -> None:
-            if self._is_closed:
-                return
-            if self._loop.now < self.disk.stalled_until:
-                self._loop.call_at(self.disk.stalled_until, run_when_ready)
-            else:
+        def complete() -> None:
+            if not self._is_closed:
                 work()
 
-        self._loop.call_later(self._piece_time_s() * self.disk.slowness, run_when_ready)
+        self._access.begin(complete)
 
     def failure(self) -> TfRaftError | None:
         """The error for the current operation, if any. An injected disk error occurs once, so this clears it."""
@@ -122,7 +106,7 @@ class SimulatedSnapshots:
         """Notify the node of the end of an operation."""
         if writer in self._finishing:
             self._finishing.remove(writer)
-        self._run(kind, callback, outcome)
+        self._access.run(kind, callback, outcome)
 
 
 class SimulatedWriter:
