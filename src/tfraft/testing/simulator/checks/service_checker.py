@@ -146,7 +146,7 @@ class ServiceChecker:
         for awaited in list(self._open):
             host = awaited.host
             since = max(awaited.begins_at, self._serves_from) + awaited.wait_s
-            if host is not None and (not host.running or host.life != awaited.life):
+            if host is not None and host.has_ended(awaited.life):
                 del self._open[awaited]
             elif self._is_healthy(awaited) and now > since + PROMPT_S:
                 facts = f"{self._describe(awaited)} could have had its answer since {since:.3f} s"

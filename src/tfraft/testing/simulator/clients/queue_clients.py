@@ -133,7 +133,7 @@ class Confirmation:
         self._loop = loop
         self._log_time_ms = log_time_ms
         self._sent_ms = sent_ms
-        self._disconnects = not self._has_ended() and host.redis_server.state.limits.disconnect_on_outage
+        self._disconnects = not host.has_ended(life) and host.redis_server.state.limits.disconnect_on_outage
         self._confirmed_ms: int | None = None
         loop.call_later(LOOK_AGAIN_S, self._poll)
 
@@ -141,16 +141,13 @@ class Confirmation:
         """Whether the server has ended, or the cluster may have stopped waiting for the confirmation.
 
         With `disconnect_on_outage`, a server also puts a job back when it doubts that its client has kept it."""
-        if self._has_ended() or self._disconnects:
+        if self._host.has_ended(self._life) or self._disconnects:
             return True
         until_ms = self._confirmed_ms or self._log_time_ms()
         return until_ms - self._sent_ms >= 2 * CONFIRM_MS
 
-    def _has_ended(self) -> bool:
-        return self._host.life != self._life or not self._host.running
-
     def _poll(self) -> None:
-        if self._has_ended():
+        if self._host.has_ended(self._life):
             return
         reports = self._host.redis_server.state.blocked_clients.reports
         if reports.unanswered or reports._unsent:
