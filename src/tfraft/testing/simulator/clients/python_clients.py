@@ -287,6 +287,11 @@ class PythonClient(ABC):
             return timeout_s < TIMEOUT_S or took_s * rate >= 0.9 * timeout_s
         return took_s >= 0.99 * timeout_s
 
+    async def _set_own_key(self) -> None:
+        value = self._unique_value()
+        self._world.writes.record_sent([value])
+        self._record_write(value, await self._settle("SET", self._client.set(self._name, value), TIMEOUT_S))
+
     def _record_write(self, value: bytes, result: object) -> None:
         """Compare the final result of a write with the log."""
         if not isinstance(result, TfRaftError) or isinstance(result, ResultUnknown):

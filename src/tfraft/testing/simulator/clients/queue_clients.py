@@ -166,9 +166,7 @@ class QueueClient(RedisClient):
     def _log_time_ms(self) -> int:
         return self._world.state_machine_checker.log_time_ms
 
-    def _next(self) -> None:
-        if self._stopped:
-            return
+    def _act(self) -> None:
         self._requests += 1
         if self._protocol is None or self._draw() < DISCONNECT_PROBABILITY:
             self._connect()

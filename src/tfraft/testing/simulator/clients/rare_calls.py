@@ -25,7 +25,7 @@ class RareCalls(PythonClient):
     async def main(self) -> None:
         calls = [self._read_after_a_hasty_call]
         if not self._world.plan.has_drills:  # A read at any server may meet the one that has failed.
-            calls += [self._read_anywhere, self._write]
+            calls += [self._read_anywhere, self._set_own_key]
         if has_lua():
             calls.append(self._run_reading_script)
         while await self._continues_after(THINK_TIME_S):
@@ -47,11 +47,6 @@ class RareCalls(PythonClient):
     async def _run_reading_script(self) -> None:
         call = self._cluster.execute([b"EVAL", b"return redis.call('GET', KEYS[1])", b"1", _GET[1]])
         _check_missing(await self._settle("a script that reads", call, TIMEOUT_S, wait_s=THINK_TIME_S))
-
-    async def _write(self) -> None:
-        value = self._unique_value()
-        self._world.writes.record_sent([value])
-        self._record_write(value, await self._settle("SET", self._client.set(self._name, value), TIMEOUT_S))
 
     async def _close_during_a_write(self) -> None:
         value = self._unique_value()

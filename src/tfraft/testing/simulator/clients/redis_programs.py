@@ -62,9 +62,7 @@ class RedisProgram(RedisClient):
     def _draw_feature(self, feature: str) -> bool:
         return self._draw() < FEATURE_PROBABILITIES[feature]
 
-    def _next(self) -> None:
-        if self._stopped:
-            return
+    def _act(self) -> None:
         outcomes = self._outcomes
         if self._protocol is None or self._draw() < DISCONNECT_PROBABILITY:
             self._database = 0

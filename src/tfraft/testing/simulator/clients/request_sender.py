@@ -38,12 +38,16 @@ TIMED_OUT = Answer(AnswerStatus.TIMEOUT, reason="the client has timed out")
 
 
 @dataclass(slots=True)
-class Attempt:
-    """A request without an answer yet."""
+class OpenCall:
+    """Passes the first answer to a request on to `on_answer`, and ignores later ones."""
 
     on_answer: OnAnswer
-    is_write: bool = False
     is_open: bool = True
+
+    def __call__(self, answer: Answer) -> None:
+        if self.is_open:
+            self.is_open = False
+            self.on_answer(answer)
 
 
 class RequestSender:
@@ -100,34 +104,33 @@ class RequestSender:
 
     def send(self, target: ServerId, request: NodeRequest, on_answer: OnAnswer) -> None:
         """Send `request` to `target`. `on_answer` receives the answer, or a TIMEOUT."""
-        attempt = Attempt(on_answer, is_write=isinstance(request, ClientRequest))
-        self._world.loop.call_later(self._timeout_s, self._on_event, attempt, TIMED_OUT)
-        self._transmit(self._deliver, attempt, target, request)
+        call = OpenCall(on_answer)
+
+        def on_arrival(answer: Answer) -> None:
+            if isinstance(request, ClientRequest) and answer.status is AnswerStatus.OK:
+                self.has_written = True
+            call(answer)
+
+        self._world.loop.call_later(self._timeout_s, call, TIMED_OUT)
+        self._transmit(self._deliver, target, request, on_arrival)
 
     def send_late(self, request: NodeRequest) -> None:
         """Deliver a copy of `request` to a random server later. The answer is ignored."""
         target = pick(self._late_copies, list(self._world.hosts))
-        attempt = Attempt(lambda answer: None)
-        self._world.loop.call_later(uniform(self._late_copies, *LATE_S), self._deliver, attempt, target, request)
+        delay_s = uniform(self._late_copies, *LATE_S)
+        self._world.loop.call_later(delay_s, self._deliver, target, request, lambda answer: None)
 
     def _transmit(self, callback: Callable[..., None], *args: object) -> None:
         delay_s = uniform(self._delay, *NETWORK_DELAY_S)
         if self._lost() >= self.loss:
             self._world.loop.call_later(delay_s, callback, *args)
 
-    def _deliver(self, attempt: Attempt, target: ServerId, request: NodeRequest) -> None:
+    def _deliver(self, target: ServerId, request: NodeRequest, on_arrival: OnAnswer) -> None:
         host = self._world.hosts.get(target)
         if host is not None and host.running:
-            self._world.request_checker.send(host, request, partial(self._transmit, self._on_event, attempt))
+            self._world.request_checker.send(host, request, partial(self._transmit, on_arrival))
         else:
-            self._transmit(self._on_event, attempt, Answer(AnswerStatus.NOT_LEADER, reason="connection refused"))
-
-    def _on_event(self, attempt: Attempt, answer: Answer) -> None:
-        if attempt.is_write and answer.status is AnswerStatus.OK:
-            self.has_written = True
-        if attempt.is_open:
-            attempt.is_open = False
-            attempt.on_answer(answer)
+            self._transmit(on_arrival, Answer(AnswerStatus.NOT_LEADER, reason="connection refused"))
 
 
 def outcome_of(answer: Answer) -> AttemptOutcome:

@@ -81,10 +81,7 @@ class Bystander(LeaseHolder):
             cheap = slow_command(self._unique_value(), writes=load.work is SlowWork.WRITE)
             await self._settle("a cheap call", self._client.execute(*cheap), TIMEOUT_S)
         while await self._continues_after(THINK_TIME_S):
-            value = self._unique_value()
-            self._world.writes.record_sent([value])
-            call = self._client.set(self._name, value)
-            self._record_write(value, await self._settle("SET", call, TIMEOUT_S))
+            await self._set_own_key()
 
     async def _hold_lock(self) -> None:
         ttl_s = max(pick(self._draw, TTLS_S), TTL_PER_WAIT * self._world.plan.link_turn_s)
@@ -144,9 +141,7 @@ class SlowPipeline(RedisClient):
 
     _successor: NextConnection | None = None
 
-    def _next(self) -> None:
-        if self._stopped:
-            return
+    def _act(self) -> None:
         if self._loop.now < OVERLOAD_FROM_S:
             self._loop.call_at(OVERLOAD_FROM_S, self._next)
         elif self._protocol is None:

@@ -1,7 +1,6 @@
 """A connection for client requests that behaves like TCP: while a link is blocked, data are late, but not lost."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
@@ -11,6 +10,7 @@ from tfraft.ports import OnAnswer
 from tfraft.resp.gateway.pubsub_peers import answer_queries
 from tfraft.resp.pubsub import Subscribers
 from tfraft.testing.simulator.bare_world import BareWorld
+from tfraft.testing.simulator.clients.request_sender import OpenCall
 from tfraft.testing.simulator.random_streams import exponential
 
 RETRANSMISSION_S: Final = 0.2
@@ -21,17 +21,6 @@ RESETS_PER_LOSS: Final = 0.25
 
 _BROKEN: Final = Answer(AnswerStatus.TIMEOUT, reason="the connection was lost")
 _REFUSED: Final = Answer(AnswerStatus.NOT_LEADER, reason="connection refused")
-
-
-@dataclass(slots=True)
-class _Call:
-    on_answer: OnAnswer
-    is_open: bool = True
-
-    def __call__(self, answer: Answer) -> None:
-        if self.is_open:
-            self.is_open = False
-            self.on_answer(answer)
 
 
 class StreamConnection:
@@ -45,10 +34,10 @@ class StreamConnection:
 
     def send(self, request: NodeRequest, on_answer: OnAnswer) -> None:
         """Send `request`. `on_answer` is called at most once; a server that is paused or cut off stays silent."""
-        call = _Call(on_answer)
+        call = OpenCall(on_answer)
         self._transmit(self._source, self._target, call, partial(self._deliver, request, call))
 
-    def _transmit(self, sender: ServerId, receiver: ServerId, call: _Call, arrive: Callable[[], None]) -> None:
+    def _transmit(self, sender: ServerId, receiver: ServerId, call: OpenCall, arrive: Callable[[], None]) -> None:
         link = self._world.network.link(sender, receiver)
         quality = self._world.network.link_quality
         if link.blocks:
@@ -61,7 +50,7 @@ class StreamConnection:
             delay_s = quality.latency_s + exponential(self._draw, quality.jitter_s) + link.extra_delay_s
             self._world.loop.call_later(delay_s, arrive)
 
-    def _deliver(self, request: NodeRequest, call: _Call) -> None:
+    def _deliver(self, request: NodeRequest, call: OpenCall) -> None:
         host = self._world.hosts.get(self._target)
         if host is None or not host.running:
             self._answer(call, _REFUSED)
@@ -79,9 +68,9 @@ class StreamConnection:
         else:
             self._world.request_checker.send(host, request, on_answer)
 
-    def _answer(self, call: _Call, answer: Answer) -> None:
+    def _answer(self, call: OpenCall, answer: Answer) -> None:
         """Send the answer back. Once it is on its way, a crash of the server no longer affects it."""
         if call.is_open:
             call.is_open = False
-            way_back = _Call(call.on_answer)
+            way_back = OpenCall(call.on_answer)
             self._transmit(self._target, self._source, way_back, partial(way_back, answer))
