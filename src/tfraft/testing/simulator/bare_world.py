@@ -68,7 +68,7 @@ class BareWorld:
             unary_calls=plan.unary_calls,
             recode=recode if plan.encode_messages else None,
             on_send=self.message_checker.check_sent,
-            on_event=self.trace.of_message if self.trace.is_wanted else None,
+            on_event=self.trace.of_message,
         )
         if plan.upgrade_every_s is not None:
             # Some runs have no handshakes, like a network adapter that a user has written. Then an old server receives

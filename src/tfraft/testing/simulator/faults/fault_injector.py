@@ -172,7 +172,7 @@ class FaultInjector:
                 delay_s = uniform(draw, 0.0, 2 * self._plan.config.election_timeout_s)
             else:
                 delay_s = exponential(draw, 3 * self._plan.latency_s)
-            self._loop.call_later(delay_s, self._report, host, target)
+            self._loop.call_later(delay_s, self._unless_stopped, host.report_gone, target)
 
     def _report_healthy_leader_gone(self) -> None:
         if self._stopped:
@@ -183,10 +183,6 @@ class FaultInjector:
         if leader is not None and host.running and not leader_is_busy(host.raft):
             host.report_gone(leader.server_id)
         self._loop.call_later(exponential(draw, FALSE_REPORT_EVERY_S), self._report_healthy_leader_gone)
-
-    def _report(self, host: SimulatedHost, target: ServerId) -> None:
-        if not self._stopped:
-            host.report_gone(target)
 
     # --- Faults at random times ---
 
@@ -234,11 +230,11 @@ class FaultInjector:
     # --- Injection and repair ---
 
     def _repair_later(self, fault: PlannedFault, repair: Callable[..., object], *args: object) -> None:
-        self._loop.call_later(fault.duration_s, self._repair, repair, *args)
+        self._loop.call_later(fault.duration_s, self._unless_stopped, repair, *args)
 
-    def _repair(self, repair: Callable[..., object], *args: object) -> None:
+    def _unless_stopped(self, action: Callable[..., object], *args: object) -> None:
         if not self._stopped:
-            repair(*args)
+            action(*args)
 
     def _lose_disk(self, fault: PlannedFault, host: SimulatedHost) -> None:
         """Damage the disk of a voter, if the cluster can do without it and no other disk is being repaired."""

@@ -10,11 +10,9 @@ from tfraft.core.requests import (
     AddServer,
     Answer,
     AnswerStatus,
-    ChangeServers,
     MembershipChange,
     RemoveServer,
     TransferLeadership,
-    UpdateServer,
 )
 from tfraft.testing.simulator.bare_world import BareWorld
 from tfraft.testing.simulator.coverage import RareState
@@ -138,21 +136,14 @@ class MembershipOperator(PeriodicOperator):
         return server not in configuration.members and server not in configuration.removed
 
     def _answered(self, request: MembershipChange, answer: Answer) -> None:
-        done = answer.status is AnswerStatus.OK
         if answer.status is AnswerStatus.REFUSED:
             self._world.coverage[RareState.CHANGE_REFUSED] += 1
-        match request:
-            case AddServer(learner=learner):
-                state = RareState.LEARNER_ADDED if learner else RareState.SERVER_ADDED
-                if done:
-                    self._world.coverage[state] += 1
-            case RemoveServer(old_server=server):
-                if done:
-                    self._world.coverage[RareState.SERVER_REMOVED] += 1
-                if done and self._stop_stream() < STOP_PROBABILITY:
-                    self._loop.call_later(self._stop_stream(), self._world.hosts[server].shutdown.begin)
-            case ChangeServers() | UpdateServer():
-                pass
+        elif answer.status is AnswerStatus.OK and isinstance(request, AddServer):
+            self._world.coverage[RareState.LEARNER_ADDED if request.learner else RareState.SERVER_ADDED] += 1
+        elif answer.status is AnswerStatus.OK and isinstance(request, RemoveServer):
+            self._world.coverage[RareState.SERVER_REMOVED] += 1
+            if self._stop_stream() < STOP_PROBABILITY:
+                self._loop.call_later(self._stop_stream(), self._world.hosts[request.old_server].shutdown.begin)
 
 
 class TransferOperator(PeriodicOperator):

@@ -29,8 +29,6 @@ class TaskLoop(SimulatedNodeLoop):
         task_delay: Callable[[], float],
     ) -> None:
         super().__init__(loop, rate, turn_delay, run)
-        self._virtual = loop
-        self._run_event = run
         self._task_delay = task_delay
         self._latest = 0.0
         self._tasks: list[asyncio.Task[Any]] = []
@@ -44,15 +42,15 @@ class TaskLoop(SimulatedNodeLoop):
 
     def in_order(self) -> OrderedLoop:
         """A loop of the same node on which all callbacks run in order, as servers for clients require."""
-        loop = OrderedLoop(self._virtual, self._rate, self._task_delay, self._run_event, self._task_delay)
+        loop = OrderedLoop(self._loop, self._rate, self._task_delay, self._run, self._task_delay)
         loop.processor = self.processor
         return loop
 
     def call_in_order(self, callback: Callback, *args: Any) -> NodeTimer:
         """Run `callback` soon, after all earlier callbacks of this kind."""
-        self._latest = max(self._latest, self._virtual.now + self._task_delay())
+        self._latest = max(self._latest, self._loop.now + self._task_delay())
         timer = NodeTimer(self.time(), callback, args)
-        timer.scheduled = self._virtual.call_at(self._latest, self._run_event, "task", self.run_inside, timer)
+        timer.scheduled = self._loop.call_at(self._latest, self._run, "task", self.run_inside, timer)
         return timer
 
     def call_later(self, delay: float, callback: Callback, *args: Any, context: Context | None = None) -> Any:

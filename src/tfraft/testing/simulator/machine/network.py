@@ -128,7 +128,7 @@ class SimulatedNetwork:
         unary_calls: bool,
         recode: Callable[[Message], Message] | None,
         on_send: Callable[[ServerId, ServerId, Message], None],
-        on_event: Callable[[str, ServerId, ServerId, Message], None] | None = None,
+        on_event: Callable[[str, ServerId, ServerId, Message], None] = lambda *event: None,
     ) -> None:
         self.link_quality = link_quality
         self.has_handshakes = False
@@ -140,11 +140,12 @@ class SimulatedNetwork:
         self._recode = recode
         self._on_send = on_send
         self._on_event = on_event
-        self._links: dict[tuple[ServerId, ServerId], Link] = {}
+        self.links: dict[tuple[ServerId, ServerId], Link] = {}
+        """All links that have been used, by source and target."""
 
     def link(self, source: ServerId, target: ServerId) -> Link:
         """The link from `source` to `target`."""
-        link = self._links.get((source, target))
+        link = self.links.get((source, target))
         if link is None:
             name = f"{source}>{target}"
             stream = self._streams.stream
@@ -156,7 +157,7 @@ class SimulatedNetwork:
                 returns=stream("zombie", name),
                 return_time=stream("delay of the zombie", name),
             )
-            self._links[source, target] = link
+            self.links[source, target] = link
         return link
 
     @property
@@ -164,15 +165,10 @@ class SimulatedNetwork:
         """The true time."""
         return self._loop.now
 
-    @property
-    def links(self) -> Mapping[tuple[ServerId, ServerId], Link]:
-        """All links that have been used, by source and target."""
-        return self._links
-
     def heal(self) -> None:
         """Restore all links. Messages in transit still arrive."""
         self.link_quality.make_reliable()
-        for link in self._links.values():
+        for link in self.links.values():
             link.blocks = 0
             link.extra_delay_s = 0.0
 
@@ -208,11 +204,13 @@ class SimulatedNetwork:
         delay_s = link_quality.latency_s + exponential(link.jitter, link_quality.jitter_s) + link.extra_delay_s
         is_lost = link_quality.loss and link.lost() < link_quality.loss
         if is_lost or link.blocks or target not in self._servers:
-            if self._on_event is not None:
-                self._on_event("DropMessage", source, target, message)
+            self._on_event("DropMessage", source, target, message)
             return
         if self._recode is not None:
-            message = self._recoded(self._recode, message)
+            decoded = self._recode(message)
+            if decoded != message:
+                raise Violation("encoding does not change a message", f"{message} came out as {decoded}")
+            message = decoded
         deliver = partial(self._deliver, source, self._servers[source].life, target, message)
         if bytes_per_s := link.bytes_per_s or link_quality.bytes_per_s:
             size_bytes = size_of(message)
@@ -225,8 +223,7 @@ class SimulatedNetwork:
         self._loop.call_at(arrival_at, deliver)
         if link_quality.duplication and link.doubled() < link_quality.duplication:
             self._loop.call_later(delay_s + exponential(link.copy_jitter, link_quality.jitter_s), deliver)
-            if self._on_event is not None:
-                self._on_event("DuplicateMessage", source, target, message)
+            self._on_event("DuplicateMessage", source, target, message)
         if link_quality.zombies and link.returns() < link_quality.zombies:
             self._loop.call_later(uniform(link.return_time, *LATE_COPY_S), deliver)
 
@@ -242,13 +239,6 @@ class SimulatedNetwork:
     def _report_slow_message(self, source: ServerId, target: ServerId) -> None:
         if self._servers[source].running and not self.link(source, target).blocks:
             self._servers[target].deliver(still_arriving(source), None)
-
-    @staticmethod
-    def _recoded(recode: Callable[[Message], Message], message: Message) -> Message:
-        decoded = recode(message)
-        if decoded != message:
-            raise Violation("encoding does not change a message", f"{message} came out as {decoded}")
-        return decoded
 
     def _deliver(self, source: ServerId, life: int, target: ServerId, message: Message) -> None:
         destination = self._servers[target]
