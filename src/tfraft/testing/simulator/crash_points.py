@@ -6,7 +6,6 @@ either completely or not at all. The same must hold after continuing from the re
 """
 
 from collections.abc import Iterator
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from random import Random
@@ -20,6 +19,7 @@ from tfraft.core.effects import Save, Saved
 from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.errors import TfRaftError
 from tfraft.node.opening import check_consistency
+from tfraft.testing.lab.disk import saved_on, trimmed
 from tfraft.testing.simulator.machine.file_workers import ImmediateWorker
 from tfraft.testing.simulator.machine.vfs import CrashMode, PowerCut, VirtualFiles
 from tfraft.testing.simulator.violation import Violation
@@ -69,23 +69,11 @@ def entry(term: int, index: int) -> Entry:
     return Entry(term, EntryKind.COMMAND, b"%d of %d " % (index, term) * (index % 9))
 
 
-def after(before: Saved, step: Save | Base) -> Saved:
-    """The state after `step`."""
-    rows = dict(enumerate(before.entries, before.base.index + 1))
-    if isinstance(step, Base):
-        kept = Entries.from_rows(row for index, row in rows.items() if index > step.index)
-        return replace(before, base=step, entries=kept)
-    if step.first_index:
-        rows = {index: row for index, row in rows.items() if index < step.first_index}
-        rows |= dict(enumerate(step.entries, step.first_index))
-    return Saved(step.current_term, step.voted_for, before.base, Entries.from_rows(rows.values()))
-
-
 RUN: Final = list(operations())
 STATES: Final = [Saved()]
 """The state before each operation, and after the last one."""
 for _step in RUN:
-    STATES.append(after(STATES[-1], _step))
+    STATES.append(trimmed(STATES[-1], _step) if isinstance(_step, Base) else saved_on(STATES[-1], _step))
 
 
 class CrashedServer:
