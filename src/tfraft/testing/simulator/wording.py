@@ -55,11 +55,9 @@ def configuration_in_words(index: int, configuration: Configuration) -> str:
     """A configuration with the index of its entry, which is 0 for the first one."""
     if not configuration.voters:
         return "no configuration"
-    return (
-        f"the configuration of entry {index} ({configuration})"
-        if index
-        else f"the first configuration ({configuration})"
-    )
+    if not index:
+        return f"the first configuration ({configuration})"
+    return f"the configuration of entry {index} ({configuration})"
 
 
 def reason_of(error: Exception) -> str:
