@@ -83,11 +83,17 @@ class SimulatedSnapshots:
     def later(self, work: Callable[[], None]) -> None:
         """Run `work` when the disk is ready, unless the node is gone by then."""
 
-        def complete() -> None:
-            if not self._is_closed:
+        loop = self._access.loop
+
+        def run_when_ready() -> None:
+            if self._is_closed:
+                return
+            if loop.now < self.disk.stalled_until:
+                loop.call_at(self.disk.stalled_until, run_when_ready)
+            else:
                 work()
 
-        self._access.begin(complete)
+        loop.call_later(self._access.duration_s() * self.disk.slowness, run_when_ready)
 
     def failure(self) -> TfRaftError | None:
         """The error for the current operation, if any. An injected disk error occurs once, so this clears it."""
