@@ -12,7 +12,7 @@ from typing import Final
 
 from tfraft.adapters.state.replay import Replay
 from tfraft.adapters.state.state_manager_wrapper import StateManagerWrapper
-from tfraft.core.base import Base, Snapshot
+from tfraft.core.base import Snapshot
 from tfraft.core.configuration import ServerId
 from tfraft.core.effects import Save, Saved
 from tfraft.core.raft import log_reaches
@@ -129,7 +129,9 @@ class DiskHistory:
 
 
 class RecordingStateManager(StateManagerWrapper):
-    """A state manager that records the contents of its disk in `history`, which is one of `histories`."""
+    """A state manager that records the contents of its disk in `history`, which is one of `histories`.
+
+    `trim` trims the disk, but not the history, which therefore needs no snapshot."""
 
     def __init__(self, state: StateManager, history: DiskHistory, histories: Iterable[DiskHistory]) -> None:
         super().__init__(state)
@@ -156,10 +158,6 @@ class RecordingStateManager(StateManagerWrapper):
         saved = Saved(save.current_term, save.voted_for, save.base, save.entries)
         others = [history.at(time.time()) or Saved() for history in self._histories]
         return save_of(with_complete_log(saved, others) or saved)
-
-    def trim(self, base: Base, on_trimmed: OnSaved) -> None:
-        """Trim the disk, but not the history, which therefore needs no snapshot."""
-        self._state.trim(base, on_trimmed)
 
     def close(self) -> None:
         self._history.runs.change(value=False)
