@@ -10,21 +10,17 @@ class Leadership:
     def __init__(self) -> None:
         self.term = 0
         """The latest term in which a leader was seen."""
-        self._leader: tuple[ServerId, int] | None = None
-
-    @property
-    def leader(self) -> tuple[ServerId, int] | None:
+        self.leader: tuple[ServerId, int] | None = None
         """The leader of the latest term and that term; None after it has stepped down or stopped."""
-        return self._leader
 
     def observe(self, event: Event) -> None:
         """Process an event: a new leader, or the end of the current one."""
         if event.kind is EventKind.LEADER and event.term > self.term:
-            self._leader = (event.server_id, event.term)
+            self.leader = (event.server_id, event.term)
             self.term = event.term
-        elif self._leader is not None:
-            leader_id, leader_term = self._leader
+        elif self.leader is not None:
+            leader_id, leader_term = self.leader
             steps_down = event.kind is EventKind.FOLLOWER and event.term >= leader_term
             stops = event.kind in (EventKind.STOPPED, EventKind.STORAGE_FAILED)
             if event.server_id == leader_id and (steps_down or stops):
-                self._leader = None
+                self.leader = None
