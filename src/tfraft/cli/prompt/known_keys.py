@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 from tfraft.clusters.cluster import Cluster
 from tfraft.errors import TfRaftError
 from tfraft.store import replies
+from tfraft.support.system.futures import cancel_and_wait
 
 # The maximum number of keys to request: a longer list is no help, and would take long to transfer.
 _MAX_KEYS = 2_000
@@ -44,9 +45,7 @@ class KnownKeys:
 
     async def close(self) -> None:
         """Cancel a pending request."""
-        if self._request is not None:
-            self._request.cancel()
-            await asyncio.gather(self._request, return_exceptions=True)
+        await cancel_and_wait(self._request)
 
     async def _request_keys(self) -> None:
         try:

@@ -23,6 +23,7 @@ from tfraft.core.configuration import Configuration, ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
 from tfraft.ports import OnAnswer, OnReply
+from tfraft.support.system.futures import cancel_and_wait
 
 if TYPE_CHECKING:
     from tfraft.adapters.network.tcp.sessions import ProtocolDetector, ServerContext
@@ -70,9 +71,7 @@ class ClientPort:
     async def _disconnect(self) -> None:
         for connection in list(self._connections):
             connection.abort()
-        for task in self._requests:
-            task.cancel()
-        await asyncio.gather(*self._requests, return_exceptions=True)
+        await cancel_and_wait(*self._requests)
 
     def _accept(self) -> asyncio.Protocol:
         # Imported only for the first client, as in `_context`: protobuf would add 40 ms to each start.
