@@ -1,7 +1,7 @@
 """Enables OpenTelemetry tracing of writes. It is an optional extra, imported only when used."""
 
 from collections.abc import AsyncIterator, Callable
-from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
 from typing import Final
 
 from tfraft.core.configuration import ServerId
@@ -19,7 +19,7 @@ Traced = Callable[[RaftNode], AbstractAsyncContextManager[None]]
 def telemetry(server_id: ServerId, cluster_id: str, *, enabled: bool) -> Traced:
     """The tracing context; it does nothing unless `enabled`. Raises SettingError if OpenTelemetry is not installed."""
     if not enabled:
-        return _no_tracing
+        return lambda node: nullcontext()
     try:
         from tfraft.server.spans import create_provider, trace_writes
     except ImportError as error:
@@ -39,8 +39,3 @@ def telemetry(server_id: ServerId, cluster_id: str, *, enabled: bool) -> Traced:
             await in_thread(provider.force_flush, FLUSH_MS)
 
     return tracing
-
-
-@asynccontextmanager
-async def _no_tracing(node: RaftNode) -> AsyncIterator[None]:
-    yield
