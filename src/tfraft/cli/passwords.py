@@ -3,8 +3,6 @@
 import os
 import signal
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
 from getpass import getpass
 from pathlib import Path
 
@@ -65,15 +63,9 @@ def _first_line_of_input() -> bytes:
 
 
 def _prompt(question: str) -> bytes:
-    with _restoring_the_terminal():
-        return os.fsencode(getpass(question))
-
-
-@contextmanager
-def _restoring_the_terminal() -> Iterator[None]:
     """Let Ctrl-C raise an exception: if it ended the process at once, the terminal would remain without echo."""
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
-        yield
+        return os.fsencode(getpass(question))
     finally:
         signal.signal(signal.SIGINT, before)
