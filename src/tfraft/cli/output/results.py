@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from tfraft.support.terminal.escapes import escaped
+from tfraft.support.terminal.streams import print_to_stderr
 
 
 def print_result(value: Mapping[str, Any], sentences: Sequence[str], *, as_json: bool, ok: bool = True) -> None:
@@ -24,3 +25,9 @@ def print_line(line: str) -> None:
     """Write a line to standard output at once."""
     sys.stdout.write(f"{line}\n")
     sys.stdout.flush()
+
+
+def print_error(text: str, code: int) -> int:
+    """Say on standard error why a command fails, and return `code` as its exit code."""
+    print_to_stderr(f"error: {escaped(text)}")
+    return code
