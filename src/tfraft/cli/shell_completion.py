@@ -6,6 +6,7 @@ offers the words that it prints.
 
 import os
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -42,17 +43,12 @@ def answer(command: click.Command, request: str) -> int:
 
 def completion_options[F: Callable[..., Any]](function: F) -> F:
     """Add `--install-completion` and `--show-completion` to the main command."""
-    install_option = click.option(
-        "--install-completion",
-        is_flag=True,
-        expose_value=False,
-        callback=_install_and_exit,
-        help="Install completion for the current shell.",
+    action = partial(click.option, is_flag=True, expose_value=False)
+    install_option = action(
+        "--install-completion", callback=_install_and_exit, help="Install completion for the current shell."
     )
-    show_option = click.option(
+    show_option = action(
         "--show-completion",
-        is_flag=True,
-        expose_value=False,
         callback=_show_and_exit,
         help="Show completion for the current shell, to copy it or customize the installation.",
     )
