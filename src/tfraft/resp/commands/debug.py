@@ -107,13 +107,7 @@ def digest(client: ClientState, args: list[bytes]) -> ClusterReply:
     return _query_cluster(client, [b"TF.DIGEST"], lambda reply: reply)
 
 
-@command(
-    "DEBUG DIGEST-VALUE key [key …]",
-    arity=-3,
-    flags="noscript loading stale fast no_multi",
-    rank=Rank.ADMIN,
-    order=Order.READ,
-)
+@command.like(digest, "DEBUG DIGEST-VALUE key [key …]", arity=-3)
 def digest_value(client: ClientState, args: list[bytes]) -> ClusterReply:
     """Return the digests of single values."""
     return _query_cluster(client, [b"TF.DIGEST", *args[2:]], lambda reply: reply)

@@ -124,14 +124,7 @@ def check_name(name: bytes, what: bytes = b"Client names") -> None:
         raise CommandFailed(b"ERR %b cannot contain spaces, newlines or special characters." % what)
 
 
-@command(
-    "AUTH [username] password",
-    arity=-2,
-    flags="noscript loading stale fast no_auth allow_busy during_pause",
-    rank=Rank.UNAUTHENTICATED,
-    login=_login_of_auth,
-    redact=_without_password,
-)
+@command.like(hello, "AUTH [username] password", arity=-2, login=_login_of_auth)
 def auth(client: ClientState, args: list[bytes]) -> bytes:
     """Log in."""
     login = _login_of_auth(args)

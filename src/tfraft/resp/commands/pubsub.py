@@ -46,39 +46,25 @@ def unsubscribe(client: ClientState, args: list[bytes]) -> bytes:
     return _unsubscribe(client, args, SubscriptionKind.CHANNEL)
 
 
-@command("PSUBSCRIBE pattern [pattern …]", arity=-2, flags=_SUBSCRIPTION_FLAGS, rank=Rank.READ, order=Order.LAST)
+@command.like(subscribe, "PSUBSCRIBE pattern [pattern …]")
 def psubscribe(client: ClientState, args: list[bytes]) -> bytes:
     """Receive the messages published there."""
     return _subscribe(client, args, SubscriptionKind.PATTERN)
 
 
-@command("PUNSUBSCRIBE [pattern …]", arity=-1, flags=_SUBSCRIPTION_FLAGS, rank=Rank.READ, order=Order.LAST)
+@command.like(unsubscribe, "PUNSUBSCRIBE [pattern …]")
 def punsubscribe(client: ClientState, args: list[bytes]) -> bytes:
     """Stop receiving messages from these, or from all if none is given."""
     return _unsubscribe(client, args, SubscriptionKind.PATTERN)
 
 
-@command(
-    "SSUBSCRIBE shardchannel [shardchannel …]",
-    arity=-2,
-    flags=_SUBSCRIPTION_FLAGS,
-    rank=Rank.READ,
-    order=Order.LAST,
-    keys=ALL_KEYS,
-)
+@command.like(subscribe, "SSUBSCRIBE shardchannel [shardchannel …]", keys=ALL_KEYS)
 def ssubscribe(client: ClientState, args: list[bytes]) -> bytes:
     """Receive the messages published there."""
     return _subscribe(client, args, SubscriptionKind.SHARD_CHANNEL)
 
 
-@command(
-    "SUNSUBSCRIBE [shardchannel …]",
-    arity=-1,
-    flags=_SUBSCRIPTION_FLAGS,
-    rank=Rank.READ,
-    order=Order.LAST,
-    keys=ALL_KEYS,
-)
+@command.like(unsubscribe, "SUNSUBSCRIBE [shardchannel …]", keys=ALL_KEYS)
 def sunsubscribe(client: ClientState, args: list[bytes]) -> bytes:
     """Stop receiving messages from these, or from all if none is given."""
     return _unsubscribe(client, args, SubscriptionKind.SHARD_CHANNEL)
@@ -106,15 +92,7 @@ def publish(client: ClientState, args: list[bytes]) -> DelayedReply:
     return _publish(client, args, SubscriptionKind.CHANNEL)
 
 
-@command(
-    "SPUBLISH channel message",
-    arity=3,
-    flags="pubsub loading stale fast",
-    rank=Rank.WRITE,
-    order=Order.LAST,
-    is_due=may_publish,
-    keys=ONE_KEY,
-)
+@command.like(publish, "SPUBLISH channel message", keys=ONE_KEY)
 def spublish(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Publish a message to a channel, on all servers. Returns the number of receivers."""
     return _publish(client, args, SubscriptionKind.SHARD_CHANNEL)
@@ -142,13 +120,13 @@ def numpat(client: ClientState, args: list[bytes]) -> DelayedReply:
     )
 
 
-@command("PUBSUB SHARDCHANNELS [pattern]", arity=-2, max_args=2, flags=_COUNTING, rank=Rank.READ)
+@command.like(channels, "PUBSUB SHARDCHANNELS [pattern]")
 def shardchannels(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the channels with subscribers."""
     return _channels(client, args, SubscriptionKind.SHARD_CHANNEL)
 
 
-@command("PUBSUB SHARDNUMSUB [channel …]", arity=-2, flags=_COUNTING, rank=Rank.READ)
+@command.like(numsub, "PUBSUB SHARDNUMSUB [channel …]")
 def shardnumsub(client: ClientState, args: list[bytes]) -> DelayedReply:
     """Return the number of subscribers of each channel."""
     return _numsub(client, args, SubscriptionKind.SHARD_CHANNEL)

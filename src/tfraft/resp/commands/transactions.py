@@ -150,14 +150,7 @@ def _with_lost_replies(reply: bytes) -> bytes:
     return replies.array(parts) if parts else reply
 
 
-@command(
-    "WATCH key [key …]",
-    arity=-2,
-    flags="noscript loading stale fast allow_busy not_queued",
-    rank=Rank.READ,
-    order=Order.READ,
-    keys=ALL_KEYS,
-)
+@command.like(multi, "WATCH key [key …]", arity=-2, order=Order.READ, keys=ALL_KEYS)
 def watch(client: ClientState, args: list[bytes]) -> ClusterReply:
     """Abort the next transaction if one of these keys changes before it."""
     if client.transaction is not None:
