@@ -25,7 +25,7 @@ from functools import partial
 from math import ceil
 from typing import Any, Final
 
-from tfraft.client.conversion import LostReply, Text, of_transaction, result_in, value_of, words_of
+from tfraft.client.conversion import LostReply, Text, of_transaction, or_raise, result_in, value_of, words_of
 from tfraft.client.encoded_command import encode, prepare_transaction, transaction, values_in
 from tfraft.client.retry import has_changed_nothing, runs_code
 from tfraft.client.sending.leader_search import Deadline
@@ -169,9 +169,7 @@ class Once:
         reply = await self._cluster.query(encode(transaction([], reads)), _left_s(deadline))
         versions, marker = result_in(reply)
         self._check_cluster()
-        if isinstance(marker, CommandError):
-            raise marker
-        return versions, marker
+        return versions, or_raise(marker)
 
     def _transaction(self, watched: list[tuple[bytes, int]], client_id: int, number: int) -> bytes:
         """The transaction, for this session and sequence number."""

@@ -4,12 +4,11 @@ from collections.abc import Sequence
 from enum import Enum
 from typing import Any
 
-from tfraft.client.conversion import Pairs, Text, Word, pairs_of
+from tfraft.client.conversion import Pairs, Text, Word
 from tfraft.client.request import Request, command
 from tfraft.client.typed import options
 from tfraft.client.typed.options import Moment, Seconds, expiry, flags
 from tfraft.client.typed.return_types import as_flag, as_ints, as_values_or_none
-from tfraft.errors import CommandError
 
 
 def _fields(fields: Sequence[Word], number: int | None = None) -> list[Word]:
@@ -35,8 +34,8 @@ class HashFieldCommands[String = Any]:
         once: Text | None = None,
     ) -> Request[list[int]]:
         """Set the time to live of fields."""
-        condition = flags(nx=nx, xx=xx, gt=gt, lt=lt)
-        return Request(["HEXPIRE", key, options.seconds(seconds), *condition, *_fields(fields)], as_ints, once)
+        time = options.seconds(seconds)
+        return Request(["HEXPIRE", key, time, *flags(nx=nx, xx=xx, gt=gt, lt=lt), *_fields(fields)], as_ints, once)
 
     @command
     def hpexpire(
@@ -51,10 +50,8 @@ class HashFieldCommands[String = Any]:
         once: Text | None = None,
     ) -> Request[list[int]]:
         """Like `hexpire`, in milliseconds."""
-        condition = flags(nx=nx, xx=xx, gt=gt, lt=lt)
-        return Request(
-            ["HPEXPIRE", key, options.milliseconds(milliseconds), *condition, *_fields(fields)], as_ints, once
-        )
+        time = options.milliseconds(milliseconds)
+        return Request(["HPEXPIRE", key, time, *flags(nx=nx, xx=xx, gt=gt, lt=lt), *_fields(fields)], as_ints, once)
 
     @command
     def hexpireat(
@@ -69,10 +66,8 @@ class HashFieldCommands[String = Any]:
         once: Text | None = None,
     ) -> Request[list[int]]:
         """Set the expiry time of fields, in seconds since 1970."""
-        condition = flags(nx=nx, xx=xx, gt=gt, lt=lt)
-        return Request(
-            ["HEXPIREAT", key, options.unix_seconds(unix_time_seconds), *condition, *_fields(fields)], as_ints, once
-        )
+        time = options.unix_seconds(unix_time_seconds)
+        return Request(["HEXPIREAT", key, time, *flags(nx=nx, xx=xx, gt=gt, lt=lt), *_fields(fields)], as_ints, once)
 
     @command
     def hpexpireat(
@@ -87,12 +82,8 @@ class HashFieldCommands[String = Any]:
         once: Text | None = None,
     ) -> Request[list[int]]:
         """Like `hexpireat`, in milliseconds."""
-        condition = flags(nx=nx, xx=xx, gt=gt, lt=lt)
-        return Request(
-            ["HPEXPIREAT", key, options.unix_milliseconds(unix_time_milliseconds), *condition, *_fields(fields)],
-            as_ints,
-            once,
-        )
+        time = options.unix_milliseconds(unix_time_milliseconds)
+        return Request(["HPEXPIREAT", key, time, *flags(nx=nx, xx=xx, gt=gt, lt=lt), *_fields(fields)], as_ints, once)
 
     @command
     def hpersist(self, key: Text, *fields: Text, once: Text | None = None) -> Request[list[int]]:
@@ -160,11 +151,6 @@ class HashFieldCommands[String = Any]:
         """Set fields, given as for `hset`, with an expiry time; returns whether they were set.
 
         With `data_persist_option="FNX"`, they are set only if none of them exists, and with "FXX" only if all do."""
-        if (field is None) != (value is None):
-            raise CommandError("hsetex needs a value for the field")
-        pairs = list(items or ())
-        if field is not None and value is not None:
-            pairs += [field, value]
-        pairs += pairs_of(mapping or {})
+        pairs = options.field_pairs("hsetex", field, value, mapping, items)
         choices = [*options.choice(data_persist_option), *expiry(ex, px, exat, pxat), *flags(keepttl=keepttl)]
         return Request(["HSETEX", key, *choices, *_fields(pairs, len(pairs) // 2)], as_flag, once)

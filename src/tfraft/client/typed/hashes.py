@@ -5,7 +5,7 @@ from typing import Any
 
 from tfraft.client.conversion import Pairs, Several, Text, Word, each_of, pairs_of
 from tfraft.client.request import Request, command
-from tfraft.client.typed.options import flags, named
+from tfraft.client.typed.options import field_pairs, flags, named
 from tfraft.client.typed.return_types import (
     as_dict,
     as_dict_page,
@@ -44,13 +44,7 @@ class HashCommands[String = Any]:
                 raise CommandError("hset needs a mapping, or a field with its value")
             mapping = field
             field = None
-        if (field is None) != (value is None):
-            raise CommandError("hset needs a value for the field")
-        pairs = list(items or ())
-        if field is not None and value is not None:
-            pairs += [field, value]
-        pairs += pairs_of(mapping or {})
-        return Request(["HSET", key, *pairs], as_int, once)
+        return Request(["HSET", key, *field_pairs("hset", field, value, mapping, items)], as_int, once)
 
     @command
     def hmset(self, key: Text, mapping: Pairs, *, once: Text | None = None) -> Request[bool]:

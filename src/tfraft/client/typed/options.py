@@ -1,9 +1,11 @@
 """Converts optional arguments to words of a command; None and False are omitted."""
 
+from collections.abc import Sequence
 from datetime import datetime, timedelta
 from enum import Enum
 
-from tfraft.client.conversion import Word
+from tfraft.client.conversion import Pairs, Text, Word, pairs_of
+from tfraft.errors import CommandError
 
 type Seconds = int | timedelta
 type Moment = int | datetime
@@ -30,6 +32,18 @@ def named(**given: Word | None) -> list[Word]:
         if value is not None:
             words += [name.upper(), value]
     return words
+
+
+def field_pairs(
+    method: str, field: Text | None, value: Word | None, mapping: Pairs | None, items: Sequence[Word] | None
+) -> list[Word]:
+    """The alternating names and values of the hash fields that were given to `method`, in any of the three ways."""
+    if (field is None) != (value is None):
+        raise CommandError(f"{method} needs a value for the field")
+    pairs = list(items or ())
+    if field is not None and value is not None:
+        pairs += [field, value]
+    return pairs + pairs_of(mapping or {})
 
 
 def expiry(
