@@ -20,7 +20,7 @@ from tfraft.node.settings import NodeSettings
 from tfraft.node.snapshotting.pacing import LogPace
 from tfraft.node.snapshotting.snapshot_watch import SnapshotWatch, WatchedWriter
 from tfraft.node.snapshotting.snapshots import SnapshotReceiver, SnapshotTaker
-from tfraft.ports import OnSnapshot, Scheduler, SnapshotStore, StateManager
+from tfraft.ports import Scheduler, SnapshotStore, StateManager
 from tfraft.store.sessions import Sessions
 from tfraft.support.record import record
 
@@ -80,9 +80,7 @@ class Compaction:
         self._events = events
         self._fail = fail
         self._stopped = False
-        self._call_soon = loop.call_soon
-        self._call_at = loop.call_at
-        self._time = loop.time
+        self._loop = loop
         self._lost: LostSnapshot | None = None
         self._missed_at = -inf
         self._schedule_turn = schedule_turn
@@ -133,10 +131,6 @@ class Compaction:
         if not self._stopped:
             self.taker.applied(committed)
 
-    def take_now(self, on_taken: OnSnapshot) -> None:
-        """Pass a durable snapshot of at least the current state to `on_taken`, or the error if there is none."""
-        self.taker.take_now(on_taken)
-
     def empty_log(self) -> None:
         """Remove all entries that the latest snapshot contains, also those that are kept for slow followers."""
         self._trim_again(replace(self._raft.state.config, keep_entries=0))
@@ -180,7 +174,7 @@ class Compaction:
             return
         try:
             for _ in steps:  # Runs one step, if any is left.
-                self._call_soon(self._install_next, steps, snapshot)
+                self._loop.call_soon(self._install_next, steps, snapshot)
                 return
         except TfRaftError as error:
             self._fail(error)
@@ -193,37 +187,32 @@ class Compaction:
         self.taker.note_installed()
         self._raft.snapshot_installed(snapshot)
         self._schedule_turn()
-        name = self._raft.state.server_id
-        index = snapshot.base.index
-        text = f"{name} has installed the leader's snapshot up to index {index}"
-        self._events.report(EventKind.SNAPSHOT, text, "§5.1")
+        self._report(f"has installed the leader's snapshot up to index {snapshot.base.index}")
 
     def _on_taken(self, taken: Snapshot) -> None:
         """Trim the log, as a snapshot of this server is durable."""
         if self._stopped:
             return
-        name = self._raft.state.server_id
-        index = taken.base.index
-        text = f"{name} has taken a snapshot up to index {index} ({taken.size_bytes:,} bytes)"
-        self._events.report(EventKind.SNAPSHOT, text, "§5.1")
+        self._report(f"has taken a snapshot up to index {taken.base.index} ({taken.size_bytes:,} bytes)")
         self._trim(taken)
 
     def _trim(self, taken: Snapshot) -> None:
         size_before = _size_of(self._raft.state.log)
-        base = self._raft.snapshot_taken(taken, self._time())
+        base = self._raft.snapshot_taken(taken, self._loop.time())
         if size_before - _size_of(self._raft.state.log) >= LARGE_TRIM_BYTES:
-            self._call_soon(return_free_memory)
+            self._loop.call_soon(return_free_memory)
         if base is not None:
             self._state.trim(base, self._on_trimmed)
 
     def _on_refused(self, why: str) -> None:
         """Report that the snapshot has failed. The log grows until the next one."""
-        text = f"{self._raft.state.server_id} could not take a snapshot, and did not compact its log: {why}"
-        self._events.report(EventKind.SNAPSHOT, text, "§5.1", is_fault=True)
+        self._report(f"could not take a snapshot, and did not compact its log: {why}", is_fault=True)
 
     def _on_not_received(self, why: str) -> None:
-        text = f"{self._raft.state.server_id} could not store the leader's snapshot, and will try again: {why}"
-        self._events.report(EventKind.SNAPSHOT, text, "§5.1", is_fault=True)
+        self._report(f"could not store the leader's snapshot, and will try again: {why}", is_fault=True)
+
+    def _report(self, what: str, *, is_fault: bool = False) -> None:
+        self._events.report(EventKind.SNAPSHOT, f"{self._raft.state.server_id} {what}", "§5.1", is_fault=is_fault)
 
     def _on_trimmed(self, error: TfRaftError | None) -> None:
         if error is not None and not self._stopped:
@@ -248,19 +237,19 @@ class Compaction:
                 step = "Taking a new snapshot." if lost.may_replace else _SAVE_THE_DATA
                 logger.warning("%s was deleted, moved or changed, but a restart needs it. %s", lost.path, step)
             self._lost = lost
-            self._missed_at = self._time()
+            self._missed_at = self._loop.time()
             if lost.may_replace:
                 self.taker.take_early()
         self.taker.is_latest_lost = self._lost is not None
         pause_s = RETRY_S if self._lost and self.taker.failure else FILE_CHECK_S
-        self._call_at(self._time() + pause_s, self._check_file)
+        self._loop.call_at(self._loop.time() + pause_s, self._check_file)
 
     def _file_problems(self) -> Iterator[SetupProblem]:
         if self._lost is not None:
             why = f"Its snapshot {self._lost.path} was deleted, moved or changed."
             remedy = _WAIT_FOR_REPLACEMENT if self._lost.may_replace else _SAVE_THE_DATA
             yield SetupProblem("restart-fails", "would fail to restart", why, remedy)
-        elif self._time() < self._missed_at + REPORT_DELETION_S:
+        elif self._loop.time() < self._missed_at + REPORT_DELETION_S:
             why = "Its snapshot was deleted, moved or changed in the last 5 minutes. Only a running server replaces it."
             remedy = "Keep clean-up jobs out of its data directory."
             yield SetupProblem("snapshot-deleted", "has replaced a deleted snapshot", why, remedy)
