@@ -116,6 +116,7 @@ def has_key_for_grpc(certificate_pem: bytes) -> bool:
     return isinstance(key, rsa.RSAPublicKey)
 
 
+@lru_cache(maxsize=16)  # Each status and each request for metrics asks again.
 def expiries_of(certificate_pem: bytes, authority_pem: bytes) -> dict[str, Expiry]:
     """The expiry of a certificate ("server"), and the earliest in its chain of issuers ("authority").
 

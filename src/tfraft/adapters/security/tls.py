@@ -112,8 +112,6 @@ class Tls:
         self.earlier_hosts: list[list[str]] = []
         """The `hosts` of the certificates that were in use before, without repetitions."""
         self._files = Reloading("certificates", paths, self._load_contexts)
-        self._expiries: dict[str, Expiry] = {}
-        self._expiries_version = -1
         self._trial_result = ""
         self._next_trial_at_s = 0.0
 
@@ -187,12 +185,8 @@ class Tls:
 
     def expiries(self) -> dict[str, Expiry]:
         """The expiry of the certificate in use ("server"), and the earliest of its issuers ("authority")."""
-        version = self.version
-        if self._expiries_version != version:
-            pem = self._contexts.pem
-            self._expiries = expiries_of(pem.certificate or b"", pem.authority)
-            self._expiries_version = version
-        return self._expiries
+        pem = self._contexts.pem
+        return expiries_of(pem.certificate or b"", pem.authority)
 
     def why_unusable(self) -> str:
         """Why a server that trusts the same authorities would refuse our certificate; empty if it would not."""
