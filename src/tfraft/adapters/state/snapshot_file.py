@@ -7,21 +7,9 @@ from typing import Final, NoReturn
 
 from tfraft.adapters.state import sealed_file
 from tfraft.adapters.state.base_json import decode_base, encode_base
-from tfraft.adapters.state.sealed_file import FOOTER_BYTES, HEAD_BYTES, encode_footer
+from tfraft.adapters.state.sealed_file import FOOTER_BYTES
 from tfraft.core.base import Base, Snapshot
 from tfraft.errors import CorruptSnapshot
-
-__all__ = [
-    "FOOTER_BYTES",
-    "HEAD_BYTES",
-    "check_data",
-    "decode_file",
-    "encode_footer",
-    "encode_header",
-    "header_bytes",
-    "mismatch_error",
-    "refuse",
-]
 
 _MAGIC: Final = b"tf-raft snap 1\n\0"
 

@@ -8,14 +8,8 @@ from typing import Final
 from tfraft.adapters.checksum import crc32c
 from tfraft.adapters.state.files import reason_of
 from tfraft.adapters.state.log_files import LogFiles, open_descriptor
-from tfraft.adapters.state.snapshot_file import (
-    FOOTER_BYTES,
-    HEAD_BYTES,
-    check_data,
-    decode_file,
-    header_bytes,
-    refuse,
-)
+from tfraft.adapters.state.sealed_file import FOOTER_BYTES, HEAD_BYTES
+from tfraft.adapters.state.snapshot_file import check_data, decode_file, header_bytes, refuse
 from tfraft.core.base import Snapshot
 from tfraft.support.record import record
 
