@@ -311,9 +311,12 @@ def _position(text: bytes, position: int) -> str:
 
 def refuse_damaged(name: str, what: str) -> NoReturn:
     """Raise CorruptState for the file `name`; `what` is the position and the reason."""
-    damage = f"{name} is damaged: {what}"
+    raise _damage_error(f"{name} is damaged: {what}")
+
+
+def _damage_error(damage: str) -> CorruptState:
     text = f"{damage}. Nothing was changed. Do not use an older copy, since its votes would be missing"
     error = CorruptState(f"{text}: {SEE_WHAT_IS_LEFT}")
     error.damage = damage
     error.without_link = text
-    raise error
+    return error

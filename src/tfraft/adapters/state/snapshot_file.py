@@ -58,7 +58,10 @@ def mismatch_error(written: Snapshot, expected: Snapshot) -> CorruptSnapshot:
 
 def refuse(name: str, what: str) -> NoReturn:
     """Raise `CorruptSnapshot` for the file `name`; `what` is the reason."""
-    damage = f"{name} is damaged: {what}"
+    raise _damage_error(f"{name} is damaged: {what}")
+
+
+def _damage_error(damage: str) -> CorruptSnapshot:
     error = CorruptSnapshot(f"{damage}. Nothing was changed")
     error.damage = damage
-    raise error
+    return error

@@ -176,9 +176,8 @@ class AdminClient:
                     await self._connection.stub.identify(pb.Identify(), timeout=timeout_s, metadata=self._metadata)
                     raise assembled_node_error(self._address) from None
                 if _may_be_tls(error):
-                    problem = await tls_problem(self._address, self._credentials)
-                    if problem:
-                        raise problem from None
+                    # No variable may hold our error, as in `peer.identify`.
+                    raise await tls_problem(self._address, self._credentials) or self._explain(error) from None
                 raise
 
     @contextmanager
