@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.recorder import DEADLINE_S
+from tests.support.recorder import DEADLINE_S, run_virtually
 from tfraft.adapters.network.tcp.frames import GREETING, FrameKind, frame, write_hello
 from tfraft.adapters.network.wire.identity import Claim
 from tfraft.testing.chaos.relay import Relay, RelayLinks
@@ -75,6 +75,17 @@ def test_data_sent_over_a_cut_link_arrive_after_it_is_mended(sender: str, receiv
             await n1.receives(b"late")
 
     run(scenario())
+
+
+def test_connections_share_the_bandwidth_of_their_link():
+    async def scenario():
+        link = RelayLinks(Random(1)).between("n1", "n2")
+        link.bytes_per_s = 1000
+        began = asyncio.get_running_loop().time()
+        await asyncio.gather(link.wait_for_delivery(2000), link.wait_for_delivery(3000))
+        return asyncio.get_running_loop().time() - began
+
+    assert run_virtually(scenario()) == pytest.approx(5, abs=0.1)
 
 
 def test_cut_link_does_not_affect_other_connections() -> None:

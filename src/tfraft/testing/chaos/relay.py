@@ -31,6 +31,9 @@ class RelayLink:
         self.delay_s = 0.0
         self.cut_rate = 0.0
         """The probability that the connection is closed in the middle of a piece of data."""
+        self.bytes_per_s: float | None = None
+        """The bandwidth, which all connections over this link share. Only `bench/overload.py` sets it."""
+        self._free_at = 0.0
         self._open = asyncio.Event()
         self._open.set()
 
@@ -42,10 +45,15 @@ class RelayLink:
         """Remove all faults. Blocked data arrive at once."""
         self.delay_s = 0.0
         self.cut_rate = 0.0
+        self.bytes_per_s = None
         self._open.set()
 
-    async def wait_for_delivery(self) -> None:
+    async def wait_for_delivery(self, size_bytes: int) -> None:
         """Wait until a piece of data sent now would arrive."""
+        if self.bytes_per_s is not None:
+            now = asyncio.get_running_loop().time()
+            self._free_at = max(self._free_at, now) + size_bytes / self.bytes_per_s
+            await asyncio.sleep(self._free_at - now)
         if self.delay_s:
             await asyncio.sleep(self.delay_s)
         await self._open.wait()
@@ -134,7 +142,7 @@ class Relay:
         writer.transport.set_write_buffer_limits(0)
         data = first or await reader.read(PIECE_BYTES)
         while data:
-            await link.wait_for_delivery()
+            await link.wait_for_delivery(len(data))
             if link.cut_rate and self._links.rng.random() < link.cut_rate:
                 writer.write(data[: self._links.rng.randrange(len(data))])
                 raise ConnectionError("cut in the middle")
