@@ -3,7 +3,8 @@
 server      a server, its log, and the messages between servers
 student_api a server as the student sees it: the argument `me` of all functions
 source      the text of the student's file, and what its lines do
-student     loads that file, calls its functions, and records which lines ran
+student     loads that file, and calls its functions
+ran_lines   records which of its lines run
 own_modules gives each server its own copy of the student's modules
 node_sources
             the source files in the folder of a whole node

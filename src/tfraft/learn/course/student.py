@@ -1,7 +1,7 @@
-"""The file of a student: loads it, calls its functions, and records which lines ran.
+"""The file of a student: loads it, and calls its functions.
 
 Each call is traced line by line. So a mistake can be shown with its line, and an endless loop ends after a number of
-lines, the same on a slow machine and on a fast one. A loop inside one line, such as `while True: pass`, is not
+lines, the same on a slow machine and on a fast one. A loop in other code, such as `sum(range(10**15))`, is not
 noticed here; the process in which the checks run has a time limit for it.
 
 Like a process, each server has its own global variables, and loses them when it restarts.
@@ -11,7 +11,6 @@ import ast
 import builtins
 import difflib
 import random
-import sys
 import traceback
 import warnings
 from collections.abc import Callable, Sequence
@@ -20,16 +19,14 @@ from enum import StrEnum
 from importlib.machinery import SourceFileLoader
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
-from types import CodeType, FrameType, FunctionType, ModuleType
+from types import CodeType, FunctionType, ModuleType
 from typing import Any, Final
 
 from tfraft.learn.course.own_modules import MODULE, copy_value, modules_with_state, switch_to
+from tfraft.learn.course.ran_lines import MAX_LINES, RAN, TooManyLines, watch
 from tfraft.learn.course.source import Outline, Trail, outline_of, reads_attribute
 from tfraft.learn.course.student_api import Me, WrongUse, expect_log
 from tfraft.support.record import record
-
-MAX_LINES: Final = 20_000
-"""Maximum number of lines that a call may execute. A function of the course needs fewer than 100."""
 
 
 class Guarantee(StrEnum):
@@ -161,10 +158,6 @@ class Call(Trail):
         return Broken(self.mistake(rule, facts, self.wrote(*fields) if fields else last))
 
 
-class _TooManyLines(BaseException):
-    """Not an Exception, because a student's `except Exception` would catch that."""
-
-
 class Student:
     """Loads a student's file and calls its functions. `before_run` is called at the start of each run."""
 
@@ -202,8 +195,12 @@ class Student:
         self._load()
 
     def own_module(self, seed: int) -> ModuleType:
-        """The module for a server that has just started, with this seed for `random`. Raises like `begin`."""
+        """The module for a server that has just started, with this seed for `random`. Raises like `begin`.
+
+        The caller calls its functions directly, so no lines are recorded from now on."""
         first = self._load()
+        assert self._code is not None
+        watch(self._code, is_on=False)
         random.seed(seed)
         return self.new_module() if self._modules_with_state else first
 
@@ -267,30 +264,29 @@ class Student:
 
     def _compiled(self, tree: ast.Module) -> CodeType:
         with warnings.catch_warnings(action="ignore"):
-            return compile(tree, self._file, "exec", dont_inherit=True)
+            code = compile(tree, self._file, "exec", dont_inherit=True)
+        watch(code)
+        return code
 
     def _call_traced(self, what: str, function: Any, *arguments: Any, is_traced: bool = True) -> Any:
         """Call `function`, and record the lines of the student's file that it runs."""
-        before = sys.gettrace()
         self._ran = []
-        sys.settrace(self._on_call if is_traced else None)
         try:
-            return function(*arguments)
+            with RAN.set(self._ran if is_traced else None):
+                return function(*arguments)
         except KeyboardInterrupt:
             raise
         except BaseException as error:  # Also SystemExit: the checks continue when the student's code exits.
             mistake = self._mistake_of(what, error)
-        finally:
-            sys.settrace(before)
         raise Broken(mistake)
 
     def _mistake_of(self, what: str, error: BaseException) -> Mistake:
         frames = traceback.extract_tb(error.__traceback__)
         line = next((frame.lineno for frame in reversed(frames) if frame.filename == self._file), None)
         match error:
-            case _TooManyLines():
+            case TooManyLines():
                 facts = f"{what} has run {MAX_LINES:,} lines and has not ended: is this loop endless?"
-                return Mistake(ENDS, facts, self._ran[-1])
+                return Mistake(ENDS, facts, self._ran[MAX_LINES])
             case SyntaxError() | ValueError() if "U+FFFD" in str(error) or "null bytes" in str(error):
                 return Mistake(
                     IS_PYTHON, "the file is not in UTF-8: save it in that encoding", getattr(error, "lineno", None)
@@ -302,12 +298,3 @@ class Student:
             case _:
                 text = f"{type(error).__name__}: {plain_text(error)}".removesuffix(": ")
                 return Mistake(RAISES_NOTHING, f"{what} has raised {text}"[:300], line)
-
-    def _on_call(self, frame: FrameType, event: str, argument: Any) -> Any:
-        return self._on_line if frame.f_code.co_filename == self._file else None
-
-    def _on_line(self, frame: FrameType, event: str, argument: Any) -> Any:
-        self._ran.append(frame.f_lineno)
-        if len(self._ran) > MAX_LINES:
-            raise _TooManyLines
-        return self._on_line
