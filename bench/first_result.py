@@ -16,12 +16,12 @@ from playwright.sync_api import Page, sync_playwright
 from tests.tools.dashboard.chromium import QUIET
 from website.build import SiteFiles
 
-PATIENCE_MS = 300_000
+PATIENCE_MS = 60_000
 
 
 def command(page: Page) -> None:
     """The first write of the live cluster is answered."""
-    page.locator("#client input").fill("SET greeting hello")
+    page.locator("#client textarea").fill("SET greeting hello")
     page.keyboard.press("Enter")
     page.locator("#client output", has_text="OK").wait_for()
 
@@ -34,9 +34,9 @@ def experiment(page: Page) -> None:
 
 
 def check(page: Page) -> None:
-    """The starter file of the course is checked and explained."""
+    """The starter file of the course is checked."""
     page.locator(".cm-content").press("Control+Enter")
-    page.locator("#explanation").wait_for()
+    page.locator("#status", has_text="Write the code").wait_for()
 
 
 def main(folder: str) -> None:
