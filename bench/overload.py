@@ -17,7 +17,7 @@ import asyncio
 import logging
 import time
 from collections import Counter
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from functools import partial
 from itertools import permutations, product
@@ -277,19 +277,18 @@ def show_bursts(bursts: list[str]) -> None:
     show("Bursts of quick commands", ["burst", "sent to", "duration, s", "longest wait of a SET, s", "lock"], rows)
 
 
-def main() -> None:
-    names = WORKLOADS + BURSTS
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("seconds", nargs="?", type=float, default=12.0, help="the duration of each load")
-    parser.add_argument("--only", action="append", choices=names, help="run this workload; may be repeated")
-    options = parser.parse_args()
+def main(seconds: float, chosen: Sequence[str] = WORKLOADS + BURSTS) -> None:
     logging.disable(logging.WARNING)
-    chosen = options.only or names
     if workloads := [name for name in chosen if name in WORKLOADS]:
-        show_overloads(workloads, options.seconds)
+        show_overloads(workloads, seconds)
     if bursts := [name for name in chosen if name in BURSTS]:
         show_bursts(bursts)
 
 
 if __name__ == "__main__":
-    main()
+    names = WORKLOADS + BURSTS
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("seconds", nargs="?", type=float, default=12.0, help="the duration of each load")
+    parser.add_argument("--only", action="append", choices=names, help="run this workload; may be repeated")
+    options = parser.parse_args()
+    main(options.seconds, options.only or names)
