@@ -48,7 +48,7 @@ def test_users_file_round_trips(tmp_path: Path) -> None:
 def test_error_for_an_invalid_users_file_does_not_contain_secrets(text: str, said: str | None, tmp_path: Path) -> None:
     path = tmp_path / "users.toml"
     path.touch(0o600)
-    path.write_text(text, encoding="utf-8")
+    path.write_text(text, encoding="utf-8", newline="")
     if said is None:
         assert read_users(path) == {}
         return
