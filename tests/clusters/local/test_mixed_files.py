@@ -5,15 +5,20 @@ from functools import partial
 
 import pytest
 
+from tests.cli.test_main import restored_logging
 from tests.support.cluster_lab import until
 from tests.support.recorder import run
 from tests.support.systems import TAKES_SECONDS
+from tfraft.cli.exit_codes import ExitCode
+from tfraft.cli.main import main
 from tfraft.clusters.local.memory import MemoryCluster
-from tfraft.errors import CorruptState
+from tfraft.errors import SEE_WHAT_IS_LEFT, CorruptState
 from tfraft.node.settings import NodeSettings
 from tfraft.tools.backup.offline_logs import logs_in, verify
 from tfraft.tools.doctor.facts_from_cluster import facts_of
 from tfraft.tools.doctor.rules import examine
+
+__all__ = ["restored_logging"]
 
 pytestmark = TAKES_SECONDS
 
@@ -58,6 +63,16 @@ def test_directory_with_an_older_copy_laid_over_it_is_refused_unchanged(tmp_path
     assert files_in(demo) == before
     assert str(refusal.value) in verify(logs_in(demo)[0]).problems
     assert count_up(shutil.copytree(saved, tmp_path / "new")) == 2
+
+
+@pytest.mark.parametrize("options", [[], ["--json"]])
+def test_log_verify_of_a_damaged_json_log_refers_to_start(tmp_path, capsys, options):
+    count_up(tmp_path)
+    (tmp_path / "n1.json").write_text("{")
+    assert main(["log", "verify", "--data-dir", str(tmp_path), *options]) == ExitCode.DATA_REFUSED
+    shown = capsys.readouterr().out
+    assert "tf-raft start says what to do" in shown
+    assert SEE_WHAT_IS_LEFT not in shown
 
 
 def test_one_snapshot_may_be_ahead_of_its_log_as_after_a_crash_during_its_installation(tmp_path):
