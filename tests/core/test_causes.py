@@ -3,7 +3,7 @@
 import pytest
 
 from tfraft.client.retry import is_overtaken, is_session_full
-from tfraft.core.causes import cause_of, read_refusal
+from tfraft.core.causes import cause_of, read_refusal, says_not_joined
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.errors import NOT_JOINED, OTHER_CLUSTER, OVERTAKEN, SESSION_FULL, Cause
 
@@ -20,6 +20,11 @@ def test_other_reason_has_no_particular_cause(reason):
 
 def test_waiting_server_of_an_older_release_is_recognized():
     assert cause_of(Answer(AnswerStatus.NOT_LEADER, reason=f"n4 {NOT_JOINED}: no answer")) is Cause.NOT_JOINED
+
+
+@pytest.mark.parametrize(("text", "is_waiting"), [(f"n4 {NOT_JOINED}: no answer", True), ("n4 has no leader", False)])
+def test_text_without_an_answer_tells_whether_its_server_waits_to_join(text, is_waiting):
+    assert says_not_joined(text) is is_waiting
 
 
 def test_code_outranks_the_text():
