@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import tfraft
+from tests.support.recorder import DEADLINE_S
 from tests.support.redis_servers import real_redis, redis_program
 from tests.support.server_processes import Site, eventually
 from tfraft.cli.app import run
@@ -44,7 +45,7 @@ def address(tmp_path_factory):
 
 @pytest.fixture
 def cluster(address):
-    with tfraft.connect(address[0]) as client:
+    with tfraft.connect(address[0], timeout_s=DEADLINE_S) as client:
         client.execute("FLUSHALL")
         client.execute("FUNCTION", "FLUSH")
         yield client
