@@ -7,7 +7,7 @@ import pytest
 from tests.support.cluster_lab import BOTH_KINDS, make, run
 from tests.tools.dashboard.browser import Browser
 from tests.tools.dashboard.test_api import story
-from tfraft.clusters.local.processes import RunningNode
+from tfraft.clusters.remote.node_events import EventListener
 from tfraft.core.requests import Answer, AnswerStatus
 from tfraft.node.node import RaftNode
 from tfraft.tools.dashboard.operations import OPERATIONS, PREFIX
@@ -35,7 +35,7 @@ async def test_no_request_fails_internally_while_a_node_is_being_killed(kind, mo
     cluster = make(kind, 3)
     async with Dashboard(cluster, "127.0.0.1:0") as dashboard, cluster:
         browser = Browser(dashboard.url)
-        owner, name = (RaftNode, "stop") if kind == "memory" else (RunningNode, "release")
+        owner, name = (RaftNode, "stop") if kind == "memory" else (EventListener, "close")
         is_ending, may_end = hold_up(monkeypatch, owner, name)
         kill = asyncio.create_task(cluster.kill_node("n1"))
         await is_ending.wait()
