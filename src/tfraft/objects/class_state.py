@@ -8,6 +8,7 @@ to the classes of the records in the fields, such as a class that counts its ins
 from collections import ChainMap, UserDict, UserList
 from collections.abc import Container, Iterator
 from contextlib import suppress
+from contextvars import Context
 from copy import copy
 from enum import Enum
 from types import SimpleNamespace
@@ -151,6 +152,8 @@ def _mutables_of(value: Any, owner: type) -> Iterator[tuple[Any, type | None]]:
     """The `mutable` and the `owner` of each `_Watched` in an attribute of the class `owner`.
 
     Objects from other modules, such as loggers, are not watched, because merely using them may change them."""
+    if isinstance(value, Context):  # `Replicated` keeps one. Its values are the application's, like global variables.
+        return
     is_own = isinstance(value, _WRAPPERS) or type(value).__module__ == owner.__module__
     holder = value
     if is_own and not callable(value) and not isinstance(value, MUTABLE):
