@@ -30,15 +30,24 @@ async def isolate_and_choose_leader(page):
     return leader
 
 
-def test_write_to_the_isolated_leader_is_stored_and_then_lost():
+async def lost_at_once(route):
+    """Like an answer that overtakes the events of the election."""
+    await route.fulfill(json={"fate": "lost", "text": "is lost"})
+
+
+@pytest.mark.parametrize("is_answer_early", [False, True])
+def test_write_to_the_isolated_leader_is_stored_and_then_lost(is_answer_early):
     async def story():
         cluster = MemoryCluster(3, config=PATIENT)
         async with Dashboard(cluster, "127.0.0.1:0") as panel, cluster, browsing(panel.url, "send-to") as page:
-            await isolate_and_choose_leader(page)
+            if is_answer_early:
+                await page.route("**/v1/fate?*", lost_at_once)
+            old = await isolate_and_choose_leader(page)
             await send(page, "SET a 1")
             await expect(page.locator(".requests")).to_contain_text("stored, not committed")
             await expect(page.locator(".requests")).to_contain_text("is lost")
-            assert await leader_in(page).count() == 1, "the picture has shown the election first"
+            others = page.locator(f".node:not([data-node={old}])")
+            assert await leader_in(page).and_(others).count() == 1, "the picture has shown the election first"
 
     run(story(), limit_s=LIMIT_S)
 
