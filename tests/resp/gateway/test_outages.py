@@ -8,6 +8,7 @@ from redis import Redis
 
 from tests.resp.gateway_lab import three_gateways
 from tests.support.recorder import run_virtually
+from tests.support.redis_py import needs_new_redis_py
 from tfraft.core.config import RaftConfig
 from tfraft.core.requests import AnswerStatus
 from tfraft.resp.gateway.gateway import ANSWER_WAIT_S, leader_wait_s
@@ -59,6 +60,7 @@ def writes_during(cut, role, *, are_others_writing):
     return run_virtually(scenario(), limit_s=100)
 
 
+@needs_new_redis_py
 @pytest.mark.parametrize("are_others_writing", [False, pytest.param(True, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("role", ["follower", pytest.param("leader", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("cut", CUTS)
@@ -72,6 +74,7 @@ def test_writes_at_a_follower_succeed_when_the_leader_vanishes():
     assert {status for _, status in results} == {AnswerStatus.OK}
 
 
+@needs_new_redis_py
 @pytest.mark.parametrize("recovers_after_s", [7, pytest.param(9, marks=pytest.mark.slow)])
 def test_write_behind_a_congested_link_is_answered_before_redis_py_gives_up(recovers_after_s):
     async def congest(nodes, link):
