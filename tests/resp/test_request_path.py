@@ -14,6 +14,7 @@ from random import Random
 import pytest
 
 import tfraft
+from tests.resp.gateway_lab import timeouts_of
 from tests.resp.resp_lab import request
 from tests.support.recorder import eventually, run
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
@@ -88,7 +89,7 @@ async def leader(names):
 async def calls_of_request(names, sent, reply, most_calls):
     """The calls between the arrival of `sent` at the Redis port of the leader and `reply`, on all servers."""
     async with leader(names) as (node, network, servers):
-        gateway = NodeGateway(node, network.connect, 20.0, asyncio.get_running_loop())
+        gateway = NodeGateway(node, network.connect, timeouts_of(20.0), asyncio.get_running_loop())
         redis = RespServer("127.0.0.1", 0, gateway, RespLimits(), durable=False)
         await redis.start()
         reader, writer = await asyncio.open_connection("127.0.0.1", redis.port)

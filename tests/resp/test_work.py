@@ -5,6 +5,7 @@ import sys
 
 import pytest
 
+from tests.resp.gateway_lab import timeouts_of
 from tests.resp.resp_lab import Client, request
 from tests.support.recorder import eventually, run
 from tfraft.adapters.network.memory import MemoryNetwork, MemoryServer
@@ -68,7 +69,7 @@ async def count_calls(store: Store) -> dict[str, int]:
     async with await RaftNode.create(
         "a", server, state, network.connect, leader=True, machine=store, config=IN_PROCESS
     ) as node:
-        gateway = NodeGateway(node, network.connect, 20.0, asyncio.get_running_loop())
+        gateway = NodeGateway(node, network.connect, timeouts_of(20.0), asyncio.get_running_loop())
         redis = RespServer("127.0.0.1", 0, gateway, RespLimits(), durable=False)
         await redis.start()
         await eventually(lambda: node.raft.state.role is Role.LEADER and node.raft.state.has_committed_in_term)

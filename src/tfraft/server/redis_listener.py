@@ -11,7 +11,8 @@ from tfraft.core.requests import NodeRequest, PubSub
 from tfraft.node.node import RaftNode
 from tfraft.node.service.store_service import StoreService
 from tfraft.ports import Handler, OnAnswer, PeerFactory, Server
-from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
+from tfraft.resp.gateway.deadlines import request_timeouts
+from tfraft.resp.gateway.gateway import NodeGateway
 from tfraft.resp.gateway.pubsub_peers import answer_queries
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.pubsub import Subscribers
@@ -88,9 +89,8 @@ class RedisListener:
         assert isinstance(handler, RaftNode), "the Redis server needs the status of the node, too"
         freeze = self._port.freeze
         loop = running_loop(freeze)
-        timeout_s = self._config.election_timeout_s
-        wait_s = timeout_s if self._config.elections == "manual" else leader_wait_s(timeout_s)
-        gateway = NodeGateway(handler, self._connect, wait_s, loop)
+        timeouts = request_timeouts(self._config, self._limits.reply_timeout_s)
+        gateway = NodeGateway(handler, self._connect, timeouts, loop)
         redis = RespServer(
             host_of(self._port.listen),
             port_of(self._port.listen),

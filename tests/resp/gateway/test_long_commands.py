@@ -24,7 +24,7 @@ def time_of_timeout(moments, commits_others=False):
         async with three_nodes() as (_, nodes):
             nodes["b"].halt()
             nodes["c"].halt()
-            queue = LeaderQueue(nodes["a"], None, loop, RequestTimeouts(1.0, 5.0))
+            queue = LeaderQueue(nodes["a"], None, loop, RequestTimeouts(1.0, 5.0, 5.0))
             queue.request(request_of("SET a 1"), lambda answer: answers.append((clock.now, answer.status)))
             raft = nodes["a"].raft.state
             committed = raft.commit_index
@@ -61,7 +61,7 @@ def test_a_write_that_waits_for_its_session_outlasts_a_long_command_of_this_lead
 
     async def scenario():
         async with three_nodes() as (_, nodes):
-            timeouts = RequestTimeouts(1.0, 5.0)
+            timeouts = RequestTimeouts(1.0, 5.0, 5.0)
             queue = LeaderQueue(
                 nodes["a"], None, loop, timeouts, ordered=True, register=lambda request, on_answer: None
             )

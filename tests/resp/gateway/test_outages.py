@@ -11,7 +11,7 @@ from tests.support.recorder import run_virtually
 from tests.support.redis_py import needs_new_redis_py
 from tfraft.core.config import RaftConfig
 from tfraft.core.requests import AnswerStatus
-from tfraft.resp.gateway.gateway import ANSWER_WAIT_S, leader_wait_s
+from tfraft.resp.gateway.deadlines import CHECK_INTERVAL_S, request_timeouts
 
 pytestmark = pytest.mark.ci
 
@@ -28,8 +28,8 @@ CUTS = {
 }
 
 
-async def keep_writing(gateway, pause_s, seconds):
-    """The duration and the status of each write of one client."""
+async def keep_writing(gateway, pause_s, seconds, *, only_reads=False):
+    """The duration and the status of each write, or read, of one client."""
     loop = asyncio.get_running_loop()
     end = loop.time() + seconds
     results = []
@@ -37,7 +37,10 @@ async def keep_writing(gateway, pause_s, seconds):
         await asyncio.sleep(pause_s)
         sent_at = loop.time()
         answer = loop.create_future()
-        gateway.write([b"write"], answer.set_result)
+        if only_reads:
+            gateway.read(b"read", answer.set_result)
+        else:
+            gateway.write([b"write"], answer.set_result)
         status = (await answer).status
         results.append((loop.time() - sent_at, status))
     return results
@@ -47,7 +50,7 @@ def writes_during(cut, role, *, are_others_writing):
     """The results of three clients at a server with this role, from shortly before the cut."""
 
     async def scenario():
-        async with three_gateways(leader_wait_s(SERVER.election_timeout_s), ANSWER_WAIT_S, SERVER) as nodes:
+        async with three_gateways(config=SERVER, timeouts=request_timeouts(SERVER)) as nodes:
             leader = await nodes.leader()
             me = leader if role == "leader" else min(nodes.nodes.keys() - {leader})
             links = [link for link in permutations(nodes.nodes, 2) if CUTS[cut](me, leader, *link)]
@@ -69,6 +72,23 @@ def test_write_is_answered_before_redis_py_gives_up(cut, role, are_others_writin
     assert longest_s <= Redis().get_connection_kwargs()["socket_timeout"] - MARGIN_S
 
 
+@pytest.mark.virtual_time
+@pytest.mark.parametrize("only_reads", [False, True], ids=["write", "read"])
+@pytest.mark.parametrize("role", ["follower", "leader"])
+@pytest.mark.parametrize("election_timeout_s", [1.0, 10.0])
+@pytest.mark.parametrize("reply_timeout_s", [1.5, 4.0])
+async def test_reply_timeout_holds_with_any_election_timeout(reply_timeout_s, election_timeout_s, role, only_reads):
+    config = RaftConfig(election_timeout_s=election_timeout_s, heartbeat_interval_s=0.25)
+    async with three_gateways(config=config, timeouts=request_timeouts(config, reply_timeout_s)) as nodes:
+        nodes.start_election("a")
+        assert await nodes.leader() == "a"
+        asyncio.get_running_loop().call_later(0.5, nodes.cuts.update, list(permutations(nodes.nodes, 2)))
+        gateway = nodes.gateways["a" if role == "leader" else "b"]
+        clients = [keep_writing(gateway, pause_s, 5, only_reads=only_reads) for pause_s in (0.1, 0.9)]
+        longest_s = max(seconds for results in await asyncio.gather(*clients) for seconds, _ in results)
+    assert longest_s <= reply_timeout_s + CHECK_INTERVAL_S
+
+
 def test_writes_at_a_follower_succeed_when_the_leader_vanishes():
     results = writes_during("leader is isolated", "follower", are_others_writing=False)
     assert {status for _, status in results} == {AnswerStatus.OK}
@@ -84,7 +104,7 @@ def test_write_behind_a_congested_link_is_answered_before_redis_py_gives_up(reco
         nodes.delays_s.clear()
 
     async def scenario():
-        async with three_gateways(leader_wait_s(SERVER.election_timeout_s), ANSWER_WAIT_S, SERVER) as nodes:
+        async with three_gateways(config=SERVER, timeouts=request_timeouts(SERVER)) as nodes:
             leader = await nodes.leader()
             me = min(nodes.nodes.keys() - {leader})
             clients = [keep_writing(nodes.gateways[me], pause_s, 10) for pause_s in (0.1, 0.4, 0.9, 2.3)]

@@ -25,7 +25,8 @@ from tfraft.errors import TfRaftError
 from tfraft.node.node import RaftNode
 from tfraft.objects.definition import ReplicatedBase, command, query
 from tfraft.resp.connection import Connection
-from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
+from tfraft.resp.gateway.deadlines import request_timeouts
+from tfraft.resp.gateway.gateway import NodeGateway
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.state import ServerState
 from tfraft.version import CLUSTER_VERSION
@@ -219,8 +220,7 @@ def new_user(stack, use, node, connect):
         stack.push_async_callback(cluster.close)
         return PythonUser(cluster, use.timeout_s)
     loop = asyncio.get_running_loop()
-    wait_s = leader_wait_s(node.raft.state.config.election_timeout_s)
-    gateway = NodeGateway(node, partial(connect, use.link), wait_s, loop)
+    gateway = NodeGateway(node, partial(connect, use.link), request_timeouts(node.raft.state.config), loop)
     stack.push_async_callback(gateway.close)
     return RedisUser(ServerState(gateway, RespLimits(), loop, durable=True))
 

@@ -9,6 +9,7 @@ from random import Random
 import hiredis
 import pytest
 
+from tests.resp.gateway_lab import timeouts_of
 from tests.resp.resp_lab import Client, requests
 from tests.resp.test_order_in_a_cluster import three_nodes
 from tests.support.recorder import run
@@ -121,7 +122,7 @@ async def our_servers(name):
     async with three_nodes() as (network, nodes), AsyncExitStack() as stack:
 
         async def open_port():
-            gateway = NodeGateway(nodes[name], network.connect, 20.0, asyncio.get_running_loop())
+            gateway = NodeGateway(nodes[name], network.connect, timeouts_of(20.0), asyncio.get_running_loop())
             stack.push_async_callback(gateway.close)
             server = RespServer("127.0.0.1", 0, gateway, durable=False)
             await server.start()

@@ -1,9 +1,10 @@
 """Distinguishes an outage from an ordinary election."""
 
 from tfraft.core.configuration import Configuration
+from tfraft.node.lag import outage_after_s
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.resp.gateway.causes import NO_MANUAL_LEADER, cut_off
-from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
+from tfraft.resp.gateway.gateway import NodeGateway
 
 
 class LeaderContact:
@@ -20,7 +21,7 @@ class LeaderContact:
         return NO_MANUAL_LEADER if status.is_manual else cut_off(status.server_id, status.leader_id)
 
     def is_cut_off(self, now_s: float) -> bool:
-        """Whether the node lags behind its leader, or has had no leader for `leader_wait_s`.
+        """Whether the node lags behind its leader, or has had no leader for longer than an election takes.
 
         Each call updates the measurement. A learner starts no election, so it never forgets a silent leader; it only
         falls behind."""
@@ -32,7 +33,7 @@ class LeaderContact:
         elif self._lost_at_s is None:
             self._lost_at_s = now_s
         lost_s = 0.0 if self._lost_at_s is None else now_s - self._lost_at_s
-        return status.is_behind or lost_s >= leader_wait_s(status.election_timeout_s)
+        return status.is_behind or lost_s >= outage_after_s(status.election_timeout_s)
 
 
 def _hears_working_leader(status: NodeStatus) -> bool:

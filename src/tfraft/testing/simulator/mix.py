@@ -9,7 +9,7 @@ from typing import Final
 
 from tfraft.core.config import RaftConfig
 from tfraft.node.settings import MIN_SCRIPT_MEMORY_BYTES, NodeSettings
-from tfraft.resp.gateway.gateway import ANSWER_WAIT_S
+from tfraft.resp.gateway.deadlines import ANSWER_WAIT_S
 from tfraft.store.scripting.runtime import has_lua
 from tfraft.testing.simulator.checks.quorum import tolerates_a_failure
 from tfraft.testing.simulator.plan import (

@@ -17,7 +17,8 @@ from tfraft.node.applying import QueryWithCallback, ReadBatch
 from tfraft.node.node import RaftNode
 from tfraft.ports import OnAnswer, PeerFactory
 from tfraft.resp.connection import Connection
-from tfraft.resp.gateway.gateway import NodeGateway, leader_wait_s
+from tfraft.resp.gateway.deadlines import request_timeouts
+from tfraft.resp.gateway.gateway import NodeGateway
 from tfraft.resp.limits import RespLimits
 from tfraft.resp.outage import OutageWatch
 from tfraft.resp.server import RespServer
@@ -156,9 +157,9 @@ class SimulatedRedisServer(RespServer):
         plan = world.plan
         as_node = cast(RaftNode, CheckedNode(world, host, node, loop))
         connect = cast(PeerFactory, partial(ClientPeer, world, host.server_id))
-        wait_s = leader_wait_s(node.raft.state.config.election_timeout_s)
+        timeouts = replace(request_timeouts(node.raft.state.config), answer_wait_s=plan.answer_wait_s)
         as_asyncio = cast(asyncio.AbstractEventLoop, loop)
-        self.gateway = NodeGateway(as_node, connect, wait_s, as_asyncio, answer_wait_s=plan.answer_wait_s)
+        self.gateway = NodeGateway(as_node, connect, timeouts, as_asyncio)
         super().__init__(*ADDRESS, self.gateway, guard=Guard(insecure=True))  # Simulated clients have no accounts.
         limits = RespLimits(at_most_once_keys=(AT_MOST_ONCE_KEY,), disconnect_on_outage=plan.disconnects_on_outage)
         if plan.has_small_limits:
