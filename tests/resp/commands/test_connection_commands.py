@@ -286,7 +286,8 @@ async def test_wait_counts_no_replica_after_a_write_that_has_failed():
     async with lab() as one:
         client = await one.client()
         one.gateway.refusals.append(Answer(AnswerStatus.TIMEOUT))
-        await client.ask(requests("CLIENT REPLY SKIP\nSET a 1\nWAIT 1 0\nSET a 1\nWAIT 1 0"), b":0\r\n+OK\r\n:1\r\n")
+        await client.ask(requests("CLIENT REPLY SKIP\nSET a 1\nWAIT 1 0"), b":0\r\n")
+        await client.ask(requests("SET a 1\nWAIT 1 0"), b"+OK\r\n:1\r\n")
 
 
 @on_both_loops

@@ -17,8 +17,16 @@ class LeaderContact:
     @property
     def cause(self) -> str:
         """The reason that clients get while the node is cut off (see `causes.py`)."""
+        return _cause_in(self._gateway.status())
+
+    def why_leader_is_missing(self) -> str | None:
+        """The `cause` if the node cannot use a leader at this moment, even during an election; otherwise None."""
         status = self._gateway.status()
-        return NO_MANUAL_LEADER if status.is_manual else cut_off(status.server_id, status.leader_id)
+        if status.is_manual:
+            has_leader = _hears_working_leader(status)
+        else:
+            has_leader = status.leader_id is not None and not status.is_behind
+        return None if has_leader else _cause_in(status)
 
     def is_cut_off(self, now_s: float) -> bool:
         """Whether the node lags behind its leader, or has had no leader for longer than an election takes.
@@ -34,6 +42,10 @@ class LeaderContact:
             self._lost_at_s = now_s
         lost_s = 0.0 if self._lost_at_s is None else now_s - self._lost_at_s
         return status.is_behind or lost_s >= outage_after_s(status.election_timeout_s)
+
+
+def _cause_in(status: NodeStatus) -> str:
+    return NO_MANUAL_LEADER if status.is_manual else cut_off(status.server_id, status.leader_id)
 
 
 def _hears_working_leader(status: NodeStatus) -> bool:

@@ -1,8 +1,9 @@
 """Converts the answers of a node into replies that Redis clients know how to handle.
 
 A client library resends its requests after a connection has broken. So an unknown outcome is reported as a separate
-error, and the connection stays open. Client libraries do not retry any of the other errors automatically.
-With `disconnect_on_outage`, the connection is closed instead (see `resp/reply_queue.py`).
+error, and the connection stays open. Some libraries repeat a command after CLUSTERDOWN, and even its pipeline (see
+`gateway/fail_fast.py`). With `disconnect_on_outage`, the connection is closed instead (see
+`resp/reply_queue.py`).
 """
 
 import re
@@ -74,6 +75,11 @@ def reply_to_read(answer: Answer) -> bytes:
 def cluster_down(cause: str) -> bytes:
     """The error for a request that was given up, and has had no effect. `cause` is empty if there is no leader."""
     return OutageError(replies.error(b"CLUSTERDOWN " + cause.encode())) if cause else NO_LEADER
+
+
+def busy_instead_of_down(errors: bytes) -> bytes:
+    """The replies of a failed request or run, with the code BUSY in place of CLUSTERDOWN."""
+    return _BusyError(errors.replace(b"-CLUSTERDOWN ", b"-BUSY "))
 
 
 def _refusal(answer: Answer) -> bytes:
