@@ -9,7 +9,7 @@ import socket
 from collections.abc import Callable
 from functools import partial
 from ssl import SSLContext
-from typing import Any, Final, cast
+from typing import Any, Final
 
 import h11
 import uvicorn
@@ -119,7 +119,7 @@ class HttpServer(uvicorn.Server):
         config.load()
         checks_account = tls is None and not insecure
         self._connection = partial(HttpConnection, HandshakeLimit(max_requests // 2), checks_account)
-        config.http_protocol_class = cast(type[asyncio.Protocol], self._connection)
+        config.http_protocol_class = self._connection
         super().__init__(config)
         self._tls = tls
 
