@@ -58,6 +58,20 @@ def test_signal_ends_chaos_and_removes_its_servers_and_files(tmp_path: Path, env
     assert list((tmp_path / "tmp").iterdir()) == []
 
 
+@pytest.mark.process
+def test_json_of_an_interrupted_run_is_not_ok(environ):
+    """The plan needs no operations. With the command's own plan, so short a run would fail for that reason."""
+    program = (
+        "from tfraft.cli.commands.chaos import ChaosPlan, chaos\n"
+        "raise SystemExit(chaos(ChaosPlan(duration_s=3600, least_operations=0), {}, None, as_json=True))"
+    )
+    with subprocess.Popen([sys.executable, "-c", program], env=environ, stdout=subprocess.PIPE) as chaos:
+        eventually(lambda: len(children_of(chaos.pid)) >= 3, "its servers")
+        chaos.send_signal(signal.SIGINT)
+        out, _ = chaos.communicate(timeout=5 * DEADLINE_S)
+    assert (chaos.returncode, json.loads(out)["ok"]) == (ExitCode.INTERRUPTED, False)
+
+
 @pytest.mark.parametrize(
     ("args", "message"),
     [

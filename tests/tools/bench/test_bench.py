@@ -132,6 +132,19 @@ def test_ctrl_c_prints_the_figures_so_far_and_removes_the_keys(state_home: Path)
 
 
 @pytest.mark.process
+@needs_unix("sending SIGINT to one process")
+def test_json_of_an_interrupted_run_is_not_ok(state_home):
+    with FakeRedis() as fake:
+        command = [sys.executable, "-m", "tfraft", "bench", fake.address, "--duration", "1h", "--json"]
+        environ = {**os.environ, "XDG_STATE_HOME": str(state_home)}
+        bench = subprocess.Popen(command, stdout=subprocess.PIPE, env=environ)
+        eventually(lambda: fake.seen["SET"] >= 100, "some requests")
+        bench.send_signal(signal.SIGINT)
+        out, _ = bench.communicate(timeout=60)
+    assert (bench.returncode, json.loads(out)["ok"]) == (ExitCode.INTERRUPTED, False)
+
+
+@pytest.mark.process
 @needs_unix("a pseudo-terminal")
 def test_terminal_shows_the_progress_then_only_the_figures(state_home: Path) -> None:
     with FakeRedis() as fake:

@@ -125,8 +125,11 @@ def chaos(plan: ChaosPlan, skipped: Mapping[str, str], page: Path | None, *, as_
         with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
             code = runner.run(run_until_signal(work))
         results = [with_verdict(result) for result in results]
+        if any(result.broken for result in results):
+            code = ExitCode.VIOLATION
+        is_ok = code is ExitCode.OK
         for result in results:
-            print_result(document_of(result, skipped), lines_of(result, skipped), as_json=as_json, ok=not result.broken)
+            print_result(document_of(result, skipped), lines_of(result, skipped), as_json=as_json, ok=is_ok)
             if page is not None:
                 page.write_text(page_of(result, skipped), encoding="utf-8")
     finally:
@@ -139,7 +142,7 @@ def chaos(plan: ChaosPlan, skipped: Mapping[str, str], page: Path | None, *, as_
             )
         else:
             shutil.rmtree(directory, ignore_errors=True)
-    return ExitCode.VIOLATION if any(result.broken for result in results) else code
+    return code
 
 
 def print_faults(*, as_json: bool) -> ExitCode:

@@ -9,6 +9,7 @@ from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.cli.exit_codes import ExitCode
 from tfraft.cli.options import checked_timeout, connect_option, json_option, timeout_option, with_credential_options
 from tfraft.cli.output.answers import Failure, FailureOutcome
+from tfraft.cli.output.json_lines import JsonOutput
 from tfraft.cli.output.one_command import command_output
 from tfraft.cli.prompt.verbs.status import show_status
 from tfraft.cli.signals import run_until_signal
@@ -67,6 +68,8 @@ async def _show(cluster: RemoteMembers, limit_s: float, can_lose: int | None, *,
             except TimeoutError:
                 output.fail(Failure(FailureOutcome.REFUSED, f"no answer in {limit_s:g} s; nothing was changed"))
                 code = ExitCode.COMMAND_FAILED
+            if isinstance(output, JsonOutput):
+                output.set_verdict(ok=code is ExitCode.OK)
             output.end()
         return code
     finally:

@@ -6,7 +6,8 @@
     {"ok": true, "value": "…"}                          the message of a verb
     {"ok": false, "error": "…", "outcome": "…"}         refused or error: nothing was changed; unknown: it may have been
 
-The failure of an ambiguous line also has "choices", the lines to type instead.
+The failure of an ambiguous line also has "choices", the lines to type instead. The table of `tf-raft status` has
+"ok": false if that command fails.
 New keys may be added; these will not change.
 """
 
@@ -59,6 +60,10 @@ class JsonOutput:
         self._document = {"ok": False, "error": failure.text, "outcome": failure.outcome.value}
         if failure.choices:
             self._document["choices"] = failure.choices
+
+    def set_verdict(self, *, ok: bool) -> None:
+        """Replace "ok" in the answer so far, for a command that judges the table which it shows."""
+        self._document["ok"] = ok
 
     def end(self) -> None:
         """Write the object, and start a new one."""

@@ -13,7 +13,7 @@ from tfraft.support.terminal.streams import print_to_stderr
 
 
 def print_result(value: Mapping[str, Any], sentences: Sequence[str], *, as_json: bool, ok: bool = True) -> None:
-    """Print a result: as JSON with `value`, or otherwise as `sentences`."""
+    """Print a result: as JSON with `value`, or otherwise as `sentences`. `ok` is whether the exit code will be 0."""
     if as_json:
         print_line(json.dumps({"ok": ok, "value": value, "text": "\n".join(sentences)}))
     else:
