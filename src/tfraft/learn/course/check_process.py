@@ -20,6 +20,7 @@ import msgspec
 
 from tfraft.learn.course.final.verdict import OnProgress
 from tfraft.learn.course.own_modules import allow_imports_beside
+from tfraft.learn.course.ran_lines import reserve_tool_id
 from tfraft.learn.course.steps.check import FailedRun, Report
 from tfraft.learn.course.student import ENDS, Mistake
 from tfraft.learn.course.syllabus import NODE_WITH_SNAPSHOTS, AnyStep, check_step, seeds_of, step_named, time_factor_of
@@ -55,6 +56,7 @@ def check_apart(
     """Check a student's file in a separate process.
 
     `run_timeout_s` is for how long one call may run. With `time_limit_s`, that is a tenth of the limit instead."""
+    reserve_tool_id()  # The child starts with the same tools, but could not report this error.
     if time_limit_s is None:
         call_s = time_factor_of(step) * run_timeout_s
         time_limit_s = time_factor_of(step) * TIMEOUT_S * max(seeds / seeds_of(step), 1)

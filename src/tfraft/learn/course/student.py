@@ -23,7 +23,7 @@ from types import CodeType, FunctionType, ModuleType
 from typing import Any, Final
 
 from tfraft.learn.course.own_modules import MODULE, copy_value, modules_with_state, switch_to
-from tfraft.learn.course.ran_lines import MAX_LINES, RAN, TooManyLines, watch
+from tfraft.learn.course.ran_lines import MAX_LINES, RAN, TooManyLines, reserve_tool_id, watch
 from tfraft.learn.course.source import Outline, Trail, outline_of, reads_attribute
 from tfraft.learn.course.student_api import Me, WrongUse, expect_log
 from tfraft.support.record import record
@@ -162,6 +162,7 @@ class Student:
     """Loads a student's file and calls its functions. `before_run` is called at the start of each run."""
 
     def __init__(self, path: Path, functions: Sequence[str], before_run: Callable[[], None] = lambda: None) -> None:
+        reserve_tool_id()  # While the file is loaded, this error would count as the student's mistake.
         self._file = str(path.absolute())
         self._spec = spec_from_file_location(MODULE, self._file, loader=SourceFileLoader(MODULE, self._file))
         self._before_run = before_run

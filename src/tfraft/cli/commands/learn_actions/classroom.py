@@ -25,6 +25,7 @@ from tfraft.learn.course.classroom.toolchains import Toolchain, toolchain_of
 from tfraft.learn.course.classroom.worker import GradingSettings
 from tfraft.learn.course.final.command import require_program
 from tfraft.learn.course.final.languages import Language
+from tfraft.learn.course.ran_lines import reserve_tool_id
 from tfraft.learn.course.syllabus import NODE
 from tfraft.support.system.capacity import usable_cores
 from tfraft.support.terminal.escapes import escaped
@@ -60,6 +61,7 @@ def grade(
     entries, others = _entries_in(folder, settings, output_names)
     for path in written:
         _require_writable(path)  # Better to fail now than after minutes.
+    reserve_tool_id()  # In a worker, this error would look like the fault of a submission.
     known_good = None if solution is None else solution_at(solution, settings.step)
     languages = _languages_of([*entries, known_good] if known_good else entries, settings)
     confinement = best_confinement(_tools_for(languages, settings))
