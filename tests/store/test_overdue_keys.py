@@ -6,6 +6,7 @@ import pytest
 from tfraft.store import Store, codec
 from tfraft.store.state import database
 from tfraft.store.store import rows_in
+from tfraft.store.types.expiring_hash import DeadlinesByField
 from tfraft.store.watching import KeyPattern, changes_after, page_of_contents
 
 NOW_MS = 1_000_000
@@ -38,7 +39,7 @@ def late(store, run):
 
 
 def stored_fields(store):
-    [(_, fields, _), *_] = rows_in(store.snapshot())
+    [(_, fields, _), *_] = rows_in(store.snapshot(), {})
     return len(fields)
 
 
@@ -139,8 +140,42 @@ def test_a_snapshot_keeps_an_overdue_key(late, store):
     assert other.digest() == store.digest()
 
 
+def exported_rows(store):
+    expired = {}
+    list(rows_in(store.snapshot(), expired))
+    return list(rows_in(store.snapshot(), expired))
+
+
 def test_an_export_lacks_an_overdue_key(late, store):
-    assert list(rows_in(store.snapshot())) == []
+    assert exported_rows(store) == []
+
+
+def test_an_export_lacks_a_hash_whose_fields_are_all_overdue(store, run):
+    for number in range(20):
+        set_fields(run, 2, key=f"h{number}")
+    store.advance(NOW_MS + 20)
+    assert stored_fields(store) > 0
+    assert exported_rows(store) == []
+
+
+def test_an_export_has_only_the_live_fields_of_a_hash_and_their_deadlines(store, run):
+    set_fields(run, 20)
+    run("HSETEX h PX 21 FIELDS 1 later v")
+    run("HSETEX other PX 21 FIELDS 1 19 v")
+    store.advance(NOW_MS + 20)
+    exported = {
+        (key, *(content if isinstance(content, dict) else DeadlinesByField.members_in(bytes(content.data))))
+        for key, content, _ in exported_rows(store)
+    }
+    at_ms = NOW_MS + 21
+    assert exported == {(b"h", b"later"), (b"h", (at_ms, b"later")), (b"other", b"19"), (b"other", (at_ms, b"19"))}
+
+
+def test_an_export_keeps_the_fields_of_a_hash_with_the_same_name_in_another_database(store, run):
+    set_fields(run, 20)
+    run("TF.IN 1 HSET h 19 v")
+    store.advance(NOW_MS + 20)
+    assert exported_rows(store) == [(b"", 1, None), (b"h", {b"19": b"v"}, None)]
 
 
 def test_the_contents_for_a_watch_lack_an_overdue_key(late, store):

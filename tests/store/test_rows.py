@@ -15,9 +15,9 @@ def snapshot(store):
 
 
 def test_rows_follow_the_sessions(snapshot):
-    assert list(rows_in(machine_pieces([snapshot]))) == [(b"a", b"1", 5000)]
+    assert list(rows_in(machine_pieces([snapshot]), {})) == [(b"a", b"1", 5000)]
 
 
 def test_an_incomplete_snapshot_is_refused(snapshot):
     with pytest.raises(CorruptState):
-        list(rows_in(machine_pieces([snapshot[:-1]])))
+        list(rows_in(machine_pieces([snapshot[:-1]]), {}))
