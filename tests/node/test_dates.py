@@ -6,7 +6,7 @@ from tests.support.node_lab import NOW_S, Lab
 from tests.support.script_lab import encoded
 from tfraft.core.messages import AppendEntriesReply, RequestVoteReply
 from tfraft.core.requests import ClientRequest
-from tfraft.node.clock import RATE_AHEAD
+from tfraft.node.clock import RATE_AHEAD, LogClock
 from tfraft.store import codec
 from tfraft.store.transactions import transaction
 from tfraft.support.batch_format import join_commands, replies_in
@@ -110,3 +110,21 @@ def test_new_leader_converts_a_date_only_when_it_has_applied_its_log():
     lab.receive(RequestVoteReply(raft.current_term, "b", True))
     leader.reply_to(encoded("EXPIREAT", "k", SOON))
     assert leader.left_s == pytest.approx(600, abs=1.1)
+
+
+@pytest.mark.parametrize(
+    ("others_s", "trusted_s"),
+    [([], 0), ([600], 0), ([600, 600], 600), ([0, 600], 0), ([-600, -600], 0), ([5, 600], 5), ([0, 0, 600, 600], 0)],
+)
+def test_own_clock_is_trusted_unless_a_majority_is_ahead_of_it(others_s, trusted_s):
+    clock = LogClock(lambda: NOW_S, lambda: 0.0, 0, print)
+    for server, other_s in enumerate(others_s):
+        clock.note_clock_of(str(server), int(1000 * (NOW_S + other_s)))
+    assert clock.trusted_wall_ms(map(str, range(len(others_s)))) == 1000 * (NOW_S + trusted_s)
+
+
+def test_clock_of_a_former_voter_does_not_count():
+    clock = LogClock(lambda: NOW_S, lambda: 0.0, 0, print)
+    for server in "bc":
+        clock.note_clock_of(server, int(1000 * (NOW_S + 600)))
+    assert clock.trusted_wall_ms("ab") == 1000 * NOW_S
