@@ -15,6 +15,7 @@ from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 from urllib.request import urlopen
+from uuid import uuid4
 
 import grpc
 import redis
@@ -168,6 +169,29 @@ def async_client(systems: Systems) -> Iterator[Row]:
                 yield Row(name, side(ours, words, tasks), side(theirs, words, tasks, "redis-py"))
         runner.run(ours.close())
         runner.run(theirs.aclose())
+
+
+def idempotency_keys(systems: Systems) -> Iterator[Row]:
+    """Writes with `once=`, each with a new key, beside the same writes without one."""
+    client = systems.client
+    plain = Side(lambda: client.incr("n"), systems.ours, "without once=")
+    yield Row("Python: INCR with once=", Side(lambda: client.incr("n", once=uuid4().hex), systems.ours), plain, 500)
+    repeated = Side(lambda: client.incr("n", once="the same key"), systems.ours)
+    yield Row("Python: INCR with once=, repeated", repeated, plain, 500)
+
+    async def count(client: Any, new_key: Callable[[], str | None]) -> None:
+        async def task() -> None:
+            for _ in range(10):
+                await client.incr("n", once=new_key())
+
+        await asyncio.gather(*(task() for _ in range(50)))
+
+    with asyncio.Runner() as runner:
+        awaited = runner.run(tfraft.aconnect(systems.ours.address))
+        with_keys = Side(lambda: runner.run(count(awaited, lambda: uuid4().hex)), systems.ours)
+        plain = Side(lambda: runner.run(count(awaited, lambda: None)), systems.ours, "without once=")
+        yield Row("async Python: 500 INCRs with once=, 50 at once", with_keys, plain, 3)
+        runner.run(awaited.close())
 
 
 async def our_watchers(
@@ -384,6 +408,7 @@ def commands(systems: Systems) -> Iterator[Row]:
 FEATURES = (
     blocking_client,
     async_client,
+    idempotency_keys,
     watches,
     replicated_objects,
     prompt,
