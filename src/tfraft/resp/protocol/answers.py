@@ -32,6 +32,8 @@ class _BusyError(bytes):
 
 NO_LEADER: Final = OutageError(b"-CLUSTERDOWN No Raft leader\r\n")
 UNKNOWN: Final = OutageError(b"-UNKNOWN outcome: the write may or may not have been executed\r\n")
+BUSY_IN_OUTAGE: Final = b"-BUSY not executed, but the rest of the pipeline may be: "
+"""The start of the error that replaces CLUSTERDOWN in a pipeline that is not read whole."""
 _DISK_FULL: Final = re.compile(rb"-BUSY the disk of \S+ has no room for more data")
 _REFUSALS: Final = (b"-CLUSTERDOWN ", b"-UNKNOWN ", b"-OOM ", b"-BUSY ", b"-EXECABORT ")
 _DISCARDED: Final = b"-EXECABORT Transaction discarded because"
@@ -79,7 +81,7 @@ def cluster_down(cause: str) -> bytes:
 
 def busy_instead_of_down(errors: bytes) -> bytes:
     """The replies of a failed request or run, with the code BUSY in place of CLUSTERDOWN."""
-    return _BusyError(errors.replace(b"-CLUSTERDOWN ", b"-BUSY "))
+    return _BusyError(errors.replace(b"-CLUSTERDOWN ", BUSY_IN_OUTAGE))
 
 
 def _refusal(answer: Answer) -> bytes:
