@@ -50,7 +50,8 @@ def advice_for(declared: ObjectType, check: ClassCheck, allowed: list[str]) -> I
     if not check.migration and any("." in path and path not in reset for path in dropped):
         yield (
             "Removing an attribute stops the object while the last old server restarts. To avoid that, raise the "
-            f"schema, which rules out a rollback: class {name}(Replicated, schema={declared.schema + 1})"
+            f"schema, which rules out a rollback: write `class {name}(Replicated, schema={declared.schema + 1})`, "
+            f"and add `def migrate_to_{declared.schema + 1}(self, old): pass`"
         )
     if check.migration and check.verdict is DeployVerdict.SAFE:
         call = f'{name}.connect("ADDRESSES").start().QUERY.blocking(ARGUMENTS)'
