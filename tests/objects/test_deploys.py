@@ -287,7 +287,7 @@ PLACES = [
 def test_a_stored_member_is_not_taken_for_another_one_that_has_got_its_value(kind, place):
     old, new = kind("Status", "NEW PAID"), kind("Status", "NEW CANCELLED PAID")
     one = Holder({"x": place(new, new.PAID)[0]}, older=holding(*place(old, old.PAID)))
-    with pytest.raises(TypeMismatch, match=r"=2 means PAID, but .* CANCELLED: keep the old values"):
+    with pytest.raises(TypeMismatch, match=r"=2 means PAID, but .* CANCELLED\. Keep the old type"):
         one.look(lambda self: self.x)
 
 

@@ -12,6 +12,7 @@ import msgspec
 from tfraft.errors import TypeMismatch
 from tfraft.objects.definition import DeclaredField
 from tfraft.objects.fields.hashes import ChangedHash
+from tfraft.objects.migration_steps import step_advice
 from tfraft.objects.values.forms import Form
 
 
@@ -64,7 +65,5 @@ def fits(field: DeclaredField, entries: ChangedHash, stored: Layout | None) -> b
 
 def other_type(title: str, stored_as: str) -> TypeMismatch:
     """The error for a field that does not fit its data."""
-    return TypeMismatch(
-        f"{title} was stored {stored_as}: raise the schema of the class, and in the migration step for that schema, "
-        "take the field with the type that it had"
-    )
+    name = title.rpartition(".")[2]
+    return TypeMismatch(f"{title} was stored {stored_as}. Keep the old type, or {step_advice('N', [name], [name])}")
