@@ -5,7 +5,7 @@ Models are encoded and decoded by the names of their attributes. `renaming.py` t
 
 import re
 import sys
-from collections.abc import Callable, Collection, Iterator, MappingView
+from collections.abc import Callable, Collection, Iterator, Mapping, MappingView
 from contextlib import suppress
 from datetime import date, datetime
 from functools import cached_property, lru_cache, partial
@@ -36,6 +36,7 @@ _UNCONSTRAINED_TIME_TYPES: Final = {
 }
 _REPRESENTATION_OPTIONS: Final = ("ser_", "val_", "use_enum_values", "coerce_numbers_to_str", "arbitrary_types_allowed")
 """Prefixes of the model options that affect how values are represented, and are not constraints."""
+_TIME_OPTIONS: Final = ("ser_json_temporal", "ser_json_timedelta")
 
 
 class Aliases(NamedTuple):
@@ -200,6 +201,24 @@ class Model(RecordKind):
                 aliases = Aliases(field.get("serialization_alias") or name, _paths_of(field))
                 if aliases != Aliases(name, []):
                     found.setdefault(cls, {})[name] = aliases
+        return found
+
+    @cached_property
+    def serializers(self) -> dict[tuple[type, str], set[str]]:
+        """The names of the user's serializers in this model, and its settings for times, by class and attribute.
+
+        The attribute is empty for those of the whole model. A serializer may store 5 euros as 500, which the same
+        type would read as 500 euros without it."""
+        nodes = list(_nodes_in(self._schema(), self.cls))
+        definitions = {node["ref"]: node for node, _ in nodes if "ref" in node}
+        whole = _serializers_in(self._schema(), definitions)
+        config: Mapping[str, object] = self.cls.model_config
+        whole |= {f"{name}={config[name]}" for name in _TIME_OPTIONS if config.get(name, "iso8601") != "iso8601"}
+        if "pydantic.main" not in (self.cls.model_dump_json.__module__, self.cls.model_validate_json.__module__):
+            whole.add("model_dump_json")
+        found = {(self.cls, ""): whole}
+        for node, cls in nodes:
+            found |= {(cls, name): _serializers_in(field, definitions) for name, field in _own_fields(node).items()}
         return found
 
     def aliases_of(self, cls: type, name: str, label: str) -> Aliases:
@@ -382,6 +401,26 @@ def _nodes_in(schema: Any, cls: Any) -> Iterator[tuple[dict[str, Any], Any]]:
         yield schema, cls
     for part in _parts_of(schema).values():
         yield from _nodes_in(part, cls)
+
+
+def _serializers_in(schema: Any, definitions: dict[str, Any]) -> set[str]:
+    """The names of the user's serializers in a schema, without those of the attributes of records in it."""
+    names = set()
+    parts = [schema]
+    followed = set()
+    for part in parts:  # It grows meanwhile.
+        node = part if type(part) is dict and isinstance(part.get("type"), str) else {}
+        function = node.get("serialization", {}).get("function")
+        # Those of pydantic itself, as for a URL, depend on the type alone, and their names differ between versions.
+        if function and not str(getattr(function, "__module__", "")).startswith("pydantic"):
+            names.add(getattr(function, "__name__", type(function).__name__))
+        reference = node.get("schema_ref")
+        if reference in definitions and reference not in followed:
+            followed.add(reference)
+            parts.append(definitions[reference])
+        if not _own_fields(node):
+            parts += [inner for key, inner in _parts_of(part).items() if key != "definitions"]
+    return names
 
 
 def _paths_of(field: Any) -> list[list[Any]]:
