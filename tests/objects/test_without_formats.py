@@ -3,13 +3,16 @@
 import hashlib
 import json
 from dataclasses import make_dataclass
+from datetime import datetime
 from decimal import Decimal
-from typing import Any
+from typing import Any, NamedTuple
 from uuid import UUID
 
+import msgspec
 import pytest
 
 from tests.objects.holder import Holder
+from tests.objects.record_kinds import ROME, Confirmed
 from tests.objects.test_refused_changes import CHANGES, Times, deep_facts, each_change, holding, refusal
 from tfraft import Replicated, command
 from tfraft.objects.definition import type_of
@@ -55,6 +58,21 @@ def test_an_unchanged_class_reads_its_values(change):
 @each_change
 def test_a_changed_class_is_refused(change):
     assert "migrate_to_2" in refusal(Holder({"x": dict[str, change.new]}, older=as_of_0_15(holding(change))))
+
+
+def test_a_named_tuple_does_not_become_a_struct():
+    class Visit(NamedTuple):
+        start: datetime
+
+    older = as_of_0_15(storing(Visit, Visit(ROME)))
+    new = msgspec.defstruct("Visit", [("start", datetime)], array_like=True)
+    assert "x has a named tuple" in refusal(Holder({"x": dict[str, new]}, older=older))
+
+
+def test_a_union_of_structs_does_not_become_one_dataclass():
+    confirmed, cancelled = (msgspec.defstruct(name, [("by", str)], tag=True) for name in ("Confirmed", "Cancelled"))
+    older = as_of_0_15(storing(confirmed | cancelled, cancelled("ada")))
+    assert "x has a union of structs" in refusal(Holder({"x": dict[str, Confirmed]}, older=older))
 
 
 def test_a_root_model_does_not_become_its_root():

@@ -1,4 +1,4 @@
-"""Applies the rule of `misreading.py` to the data and the callers of earlier releases, as far as their shapes allow.
+"""Applies the rule of `values/misreading.py` to the data and the callers of earlier releases, by their shapes.
 
 Releases up to 0.14 have no outlines, and those of 0.15 have no formats. A shape is coarse: all levels of a nested
 collection share one path, and a type that only pydantic knows looks like `Any`. Compared with an exact outline, even an
@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
-from tfraft.objects.deploys.misreading import NONE, UNKNOWN, Misreading, describe_misreading, matching_kinds
+from tfraft.objects.values.misreading import NONE, UNKNOWN, Misreading, describe_misreading, matching_kinds
 from tfraft.objects.values.outlines import ANY, KEY, RECORD, TYPED_DICT, Decoding, Outline, Place
 from tfraft.objects.values.shapes import MAX_PATHS, Shape
 
@@ -44,26 +44,33 @@ def misreadings_by_shape(written: Shape, reader: Shape, own: Outline, *, is_whol
 
 
 def changed_formats(written: Shape, reader: Shape, own: Outline) -> Iterator[Misreading]:
-    """The changes of formats that two shapes show: another key of an attribute, or a `RootModel` on one side only.
+    """The changes of formats that two shapes show. They show no tags and no serializers.
 
     `own` is the outline of the reader."""
+    is_plain = any(ANY in place.kinds for place in own)
     for path in sorted(written.keys() & reader.keys()):
-        usual = [f"the key {path.rpartition('.')[2]}"]
-        old = written[path] or usual
-        new = reader[path] or usual
+        location, _, name = path.rpartition(".")
+        old = written[path] or [f"the key {name}"]
+        new = reader[path] or [f"the key {name}"]
         if set(old).isdisjoint(new) and old[0].startswith("the key") and new[0].startswith("the key"):
             yield Misreading(path, old[0], new[0])
-        has_root = f"{path}.root" in written
-        if has_root != (f"{path}.root" in reader) and _has_only_root(written if has_root else reader, path):
-            if has_root:
-                is_plain = any(ANY in place.kinds for place in own)
-                yield Misreading(path, "a RootModel", "another type", is_plain)
-            else:
-                yield Misreading(path, "no RootModel", "one")
+        elif old[0].startswith("position") and _has_any(written, f"{location}#") != _has_any(reader, f"{location}#"):
+            yield Misreading(location, "a named tuple or a struct", "the other of the two")
+        elif written[path] and not reader[path] and _has_any(written, f"{location}|"):
+            yield Misreading(location, "a union of structs", "another kind of record")
+        if _is_root_model(written, path) and f"{path}.root" not in reader:
+            yield Misreading(path, "a RootModel", "another type", is_plain)
+        elif _is_root_model(reader, path) and f"{path}.root" not in written:
+            yield Misreading(path, "no RootModel", "one")
 
 
-def _has_only_root(shape: Shape, location: str) -> bool:
-    return all(path.startswith(f"{location}.root") for path in shape if path.startswith(f"{location}."))
+def _has_any(shape: Shape, prefix: str) -> bool:
+    return any(path.startswith(prefix) for path in shape)
+
+
+def _is_root_model(shape: Shape, location: str) -> bool:
+    attributes = (path for path in shape if path.startswith(f"{location}."))
+    return f"{location}.root" in shape and all(path.startswith(f"{location}.root") for path in attributes)
 
 
 def _places_in(shape: Shape, *, has_names: bool) -> dict[str, Place]:

@@ -1,4 +1,4 @@
-"""Decides whether one type may read what another has written. Types are given as outlines (see `values/outlines.py`).
+"""Decides whether one type may read what another has written. Types are given as outlines (see `outlines.py`).
 
 A list of harmful changes is never complete, and neither is a list of harmless conversions. A value consists of its JSON
 and its form, and two types may disagree about either: a TypedDict and a model have the same JSON, but only the model
@@ -10,7 +10,7 @@ Only two things may differ, since neither lets one kind read the values of anoth
 
 1. A union has more members, or fewer, if the JSON or the stored class tells them from the others. `Any` counts as the
    union of all that JSON has.
-2. A record has more attributes, or fewer. `comparison.py` decides whether that may be a rename.
+2. A record has more attributes, or fewer. `deploys/comparison.py` decides whether that may be a rename.
 
 Every other change needs a migration. `tests/objects/record_changes.py` and `tests/objects/test_type_changes.py` try the
 rule on all pairs of many types.
