@@ -13,7 +13,10 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, PlainSerializer, Wr
 
 from tests.objects.holder import Holder
 from tests.objects.test_refused_changes import check_class, following, refusal
+from tests.support.systems import TAKES_SECONDS
 from tfraft.tools.check_class.class_check import DeployVerdict
+
+pytestmark = TAKES_SECONDS
 
 
 def to_cents(amount):

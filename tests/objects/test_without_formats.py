@@ -14,10 +14,13 @@ import pytest
 from tests.objects.holder import Holder
 from tests.objects.record_kinds import ROME, Confirmed
 from tests.objects.test_refused_changes import CHANGES, Times, deep_facts, each_change, holding, refusal
+from tests.support.systems import TAKES_SECONDS
 from tfraft import Replicated, command
 from tfraft.objects.definition import type_of
 from tfraft.objects.fields.stored_shapes import SHAPES
 from tfraft.store import registry
+
+pytestmark = TAKES_SECONDS
 
 KEY = b"tf-raft:object:Holder"
 
