@@ -87,7 +87,7 @@ def transfer_of_other_class(amount: int) -> tuple[Words, ...]:
 
     The next call or tick then stores the shapes (field types) of the real class again."""
     key = PREFIX + b"SimulatedLedger"
-    shapes = b'{"declared":{"moved":[]},"named_by_migrate":["accounts","moved"]}'
+    shapes = b'{"declared":{"moved":[],"moved:int":[]},"named_by_migrate":["accounts","moved"]}'
     return (b"HSET", key, SHAPES, shapes), (b"HINCRBY", key, b"moved", b"%d" % amount)
 
 
