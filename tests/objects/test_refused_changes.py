@@ -40,6 +40,8 @@ class CamelAccount(msgspec.Struct, rename="camel"):
 
 
 PlainAccount = make_dataclass("PlainAccount", [("credit_limit", int, 0)])
+Note = pydantic.create_model("Note", text=str)
+JsonNote = pydantic.create_model("Note", text=pydantic.Json[str])
 Times = pydantic.RootModel[list[datetime]]
 Billing = make_dataclass("Billing", [("plan", str)])
 Customer = make_dataclass("Customer", [("billing", Billing), ("credit", int, 0)])
@@ -83,6 +85,9 @@ CHANGES = {
         "have x.credit, but its class has x.billing.credit instead",
     ),
     "list to RootModel": Change(list[datetime], [ROME, LAGOS], Times, Times, "list (in a RootModel"),
+    "text to JSON as text": Change(
+        Note, Note(text='"a"'), JsonNote, lambda note: JsonNote(text=note.text), "text by the serializer Json"
+    ),
     "float to Decimal": Change(float, 1.5, Decimal, Decimal, "x has float"),
     "UUID to str": Change(UUID, UUID(int=1), str, str, "x has UUID"),
     "TypedDict with a time loses a key": Change(
@@ -290,3 +295,14 @@ def test_the_schema_that_check_class_advises_for_a_removal_comes_with_its_step()
     advice = " ".join(advice_for(type_of(new.cls), check_class(with_credit(), new), allowed=["x.credit"]))
     raised = Holder(fields, older=with_credit(), schema=2, **code_in(advice))
     assert raised.look(lambda self: self.x["a"]) == WITHOUT_CREDIT(Billing("free"))
+
+
+def test_refusal_of_swapped_tags_names_them():
+    def union(first_tag, second_tag):
+        first = msgspec.defstruct("First", [], tag=first_tag)
+        return first, first | msgspec.defstruct("Second", [], tag=second_tag)
+
+    first, old = union("a", "b")
+    older = holding(Change(old, first(), None, None, ""))
+    _, new = union("b", "a")
+    assert "with the tag type='a'" in refusal(Holder({"x": dict[str, new]}, older=older))

@@ -251,7 +251,7 @@ def _is_plain(place: Place) -> bool:
 
 def _text_of(place: Place, other: Place) -> str:
     """The kinds of a place, with the details in which it differs from the `other` one."""
-    details = [text for text in (place.formats or {}).values() if text not in (other.formats or {}).values()]
+    details = [text for name, text in (place.formats or {}).items() if text != (other.formats or {}).get(name)]
     if place.kinds.keys() == other.kinds.keys() and not place.formats and not other.formats:
         details += [label for parts in place.kinds.values() for label in parts if label not in (KEY, ITEM)]
     if place.kinds.keys() == other.kinds.keys() and place.decoding is not other.decoding:

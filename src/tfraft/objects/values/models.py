@@ -414,6 +414,8 @@ def _serializers_in(schema: Any, definitions: dict[str, Any]) -> set[str]:
         # Those of pydantic itself, as for a URL, depend on the type alone, and their names differ between versions.
         if function and not str(getattr(function, "__module__", "")).startswith("pydantic"):
             names.add(getattr(function, "__name__", type(function).__name__))
+        if node.get("type") == "json":  # pydantic's `Json` stores a value as text.
+            names.add("Json")
         reference = node.get("schema_ref")
         if reference in definitions and reference not in followed:
             followed.add(reference)
