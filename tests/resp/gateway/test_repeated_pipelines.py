@@ -128,11 +128,12 @@ async def test_pipeline_that_is_not_read_whole_gets_busy():
         assert await client.receive() == ["BUSY"]
 
 
-async def test_unread_rest_of_a_pipeline_does_not_wait_for_a_leader_again():
-    async with outage(max_waiting_commands=2000) as (_, client):
+@pytest.mark.parametrize(("command", "count"), [("INCR n", 5000), ("SET w " + "v" * 50_000, 20)], ids=["many", "large"])
+async def test_unread_rest_of_a_pipeline_does_not_wait_for_a_leader_again(command, count):
+    async with outage(max_waiting_commands=2000, max_waiting_bytes=200_000) as (_, client):
         loop = asyncio.get_running_loop()
-        client.send("GET w" + "\nINCR n" * 5000)
+        client.send(f"{command}\n" * count)
         await client.receive()
         failed_at = loop.time()
-        await client.receive(5000)
+        await client.receive(count - 1)
         assert loop.time() - failed_at < request_timeouts(CONFIG).leader_wait_s
