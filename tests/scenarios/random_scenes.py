@@ -54,6 +54,7 @@ def random_word(chance, form, servers, number):
         "GROUPS": [some],
         "FROM->TO": [f"{chance.choice(['', *servers])}->{chance.choice(['', *servers])}"],
         "COUNT": ["1", "2", "3"],
+        "WHICH": ["1", "2", "3", *KINDS, "AppendEntries:2"],
         "NUMBER": ["1", "2", "9"],
         "BYTES": ["5", "5000"],
         "TIME": ["0.01", "0.15", "0.6", "1", "2", "7"],

@@ -228,7 +228,11 @@ class Lab(Callers):
             before = Vote(raft.state.current_term, raft.state.voted_for)
             raft.receive(packet.message, self.clock(packet.receiver))
             self._check_rule(self._check_reaction, raft.state, before, packet.message)
+            self.on_received(packet)
             self.turn(packet.receiver)
+
+    def on_received(self, packet: Packet) -> None:
+        """Called when a server has processed a message, before its turn."""
 
     def on_sent(self, packet: Packet) -> None:
         """Called when a server has sent a message that is now in transit."""
@@ -256,6 +260,11 @@ class Lab(Callers):
             for other in self.machines
             if not any(one in group and other in group for group in members)
         }
+        self.packets = [packet for packet in self.packets if self.passes(packet)]
+
+    def cut_links(self, links: Collection[tuple[ServerId, ServerId]]) -> None:
+        """Also cut these links, each from a sender to a receiver, and drop the messages in transit on them."""
+        self.cut |= set(links)
         self.packets = [packet for packet in self.packets if self.passes(packet)]
 
     def _send(self, packet: Packet) -> None:

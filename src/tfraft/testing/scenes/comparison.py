@@ -1,0 +1,72 @@
+"""Finds the place at which a bug acts: the same scene is played on the correct core, until an effect differs."""
+
+import re
+from contextlib import redirect_stdout, suppress
+from io import StringIO
+from itertools import zip_longest
+from typing import Final
+
+from tfraft.errors import SettingError
+from tfraft.testing.lab.harm import Harm
+from tfraft.testing.lab.mistakes import endless_loops_as_harm, exceptions_as_harm
+from tfraft.testing.scenes.scene import Scene
+from tfraft.testing.scenes.stage import BROKEN_RULE, Stage
+
+WITHOUT_THE_BUG: Final = "without the bug"
+
+
+class CorrectScene:
+    """A scene on the correct core. Give it each line of the scene with the bug, while the bug is not active."""
+
+    def __init__(self) -> None:
+        self._scene = Scene(Stage)
+
+    def compare(self, words: list[str], effects: list[str]) -> bool:
+        """Play a line that had these `effects` with the bug. Returns whether they differ from the correct ones.
+
+        If so, this adds to `effects` what the correct core does, at the first one that differs."""
+        correct = self._effects_of(words)
+        places = [place for place, effect in enumerate(effects) if not effect.startswith(BROKEN_RULE)]
+        buggy = [effects[place] for place in places]
+        if buggy == correct:
+            return False
+        same_count = next(row for row, (one, other) in enumerate(zip_longest(buggy, correct)) if one != other)
+        is_missing, sentences = _difference(buggy[same_count:], correct[same_count:])
+        if is_missing:
+            place = places[same_count] if same_count < len(places) else len(effects)
+        else:
+            place = places[same_count] + 1
+        effects[place:place] = [f"{WITHOUT_THE_BUG}: {sentence}" for sentence in sentences]
+        return True
+
+    def _effects_of(self, words: list[str]) -> list[str]:
+        """The scene with the bug has already reported a wrong line, and shown what the core prints."""
+        with suppress(SettingError, Harm), redirect_stdout(StringIO()), endless_loops_as_harm(), exceptions_as_harm():
+            self._scene.play(words)
+        stage = self._scene.arena
+        effects = stage.take_effects() if isinstance(stage, Stage) else []
+        return [effect for effect in effects if not effect.startswith(BROKEN_RULE)]
+
+
+def _difference(buggy: list[str], correct: list[str]) -> tuple[bool, list[str]]:
+    """Whether the bug leaves out an effect, and what the correct core does. The two lists differ at their start."""
+    if buggy and correct and _subject_of(buggy[0]) == _subject_of(correct[0]):
+        return False, [correct[0]]
+    if not buggy or buggy[0] in correct:
+        return True, [f"also {effect}" for effect in correct[:2] if effect not in buggy]
+    instead = [effect for effect in correct[:1] if effect not in buggy]
+    return False, [_absence_of(buggy[0]), *instead]
+
+
+def _subject_of(effect: str) -> str:
+    """The server, the link, or the request with its colon."""
+    return re.split(r"  |(?<=:) ", effect, maxsplit=1)[0]
+
+
+def _absence_of(effect: str) -> str:
+    subject = _subject_of(effect)
+    if " -> " in subject:
+        return "there is no such message"
+    if subject.endswith(":"):
+        return "this does not happen now"
+    return f"{subject} stays as it was"
