@@ -5,14 +5,13 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from tfraft.cli.commands.museum import seeds_text
-from tfraft.learn.museum.bug_search import load_known
 from tfraft.learn.museum.registry import CHAPTERS
 from tfraft.resp.commands.declaration import ConnectionCommand
 from tfraft.resp.commands.registry import CONNECTION_COMMANDS
 from tfraft.server.config.settings import SETTINGS
 from tfraft.store.command import Command, Group
 from tfraft.store.registry import COMMANDS
+from tfraft.testing.lab.harm import HarmKind
 from tfraft.testing.scenes.scene import GROUPS as VERB_GROUPS
 from tfraft.tools.dashboard.metrics import METRICS, PREFIX
 
@@ -93,19 +92,19 @@ def scene_verbs() -> Iterator[str]:
 
 
 def bugs() -> Iterator[str]:
-    """The bugs of the museum by chapter, with the stored results of the search for them."""
+    """The bugs of the museum by chapter, with the stored results of the recipe."""
     by_recipe = json.loads((Path(__file__).parents[1] / "tests/safety/found.json").read_text("utf-8"))
     for chapter in CHAPTERS:
         yield from (
             f"## {chapter.title}",
             "",
-            "| bug | the recipe | the simulator | broken rule | source |",
-            "|---|---|---|---|---|",
+            "| bug | its scene or script ends in | the recipe | source |",
+            "|---|---|---|---|",
         )
         for name, exhibit in chapter.exhibits.items():
-            found = load_known()[name]
+            ending = exhibit.shows.value if isinstance(exhibit.shows, HarmKind) else f"a broken rule: {exhibit.shows}"
             recipe = recipe_text(by_recipe[name]) if name in by_recipe else ""
-            yield row(f"`{name}` ({exhibit.section})", recipe, seeds_text(found), found.rule, exhibit.source)
+            yield row(f"`{name}` ({exhibit.section})", ending, recipe, exhibit.source)
         yield ""
 
 

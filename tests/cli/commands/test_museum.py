@@ -1,6 +1,7 @@
 """`tf-raft museum`: the list, the description of a bug, its script, and the search for it."""
 
 import json
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -12,7 +13,8 @@ from tfraft.learn.museum.script import BugScript, script
 from tfraft.learn.museum.scripted_cluster import ScriptedCluster
 from tfraft.learn.museum.titles import TITLES
 
-BUG = "any-log-is-good-enough"
+BUG = "logs-are-compared-by-length-first"
+BUG_WITHOUT_SCRIPT = "any-log-is-good-enough"
 
 
 @script()
@@ -69,6 +71,27 @@ def test_the_script_of_a_bug_ends_with_the_contradiction_and_passes_with_the_cor
     assert output.rstrip().endswith("The same run with the correct code: no violation.")
 
 
+def test_show_prints_the_edit(capsys):
+    assert museum("show", BUG_WITHOUT_SCRIPT) == 0
+    assert capsys.readouterr().out.endswith("\n+ return True\n")
+
+
+def test_show_prints_the_card_of_a_bug_whose_text_was_changed(capsys, monkeypatch):
+    monkeypatch.setattr(EXHIBITS[BUG], "edits", [replace(EXHIBITS[BUG].edits[0], old="a learner has deleted this")])
+    assert museum("show", BUG) == 0
+    output = capsys.readouterr().out
+    assert "The longer log wins" in output
+    assert "The edit cannot be shown" in output
+
+
+def test_bug_without_a_script_plays_its_scene(capsys):
+    assert museum("run", BUG_WITHOUT_SCRIPT, "--script") == 0
+    *scene, truth = capsys.readouterr().out.splitlines()
+    run(["scene", "--bug", BUG_WITHOUT_SCRIPT])
+    assert scene == capsys.readouterr().out.splitlines()
+    assert truth.startswith("# The same scene with the correct code: No harm")
+
+
 def test_random_seeds_find_a_bug_and_its_minimal_run_is_shown(capsys: pytest.CaptureFixture[str]) -> None:
     assert museum("run", "followers-answer-reads", "--seeds", "5", "--json") == 0
     answer = json.loads(capsys.readouterr().out)
@@ -79,9 +102,9 @@ def test_random_seeds_find_a_bug_and_its_minimal_run_is_shown(capsys: pytest.Cap
 
 
 @pytest.mark.ci
-@pytest.mark.parametrize("name", [BUG, "a-directory-is-not-synced"])
+@pytest.mark.parametrize("name", [BUG, BUG_WITHOUT_SCRIPT, "a-directory-is-not-synced"])
 def test_the_trace_of_a_script_ends_with_the_violation(name: str, tmp_path: Path) -> None:
-    """The second bug concerns the files of one server: its trace has sentences, but no servers."""
+    """The last bug concerns the files of one server: its trace has sentences, but no servers."""
     assert museum("run", name, "--script", "--trace", str(tmp_path / "bug.trace")) == 0
     header, *steps = map(json.loads, (tmp_path / "bug.trace").read_text(encoding="utf-8").splitlines())
     assert (header["source"], header["title"]) == ("museum", name)

@@ -3,6 +3,7 @@
 import io
 import re
 import sys
+from dataclasses import replace
 
 import pytest
 
@@ -124,8 +125,30 @@ def test_bug_that_a_scene_cannot_show_is_refused(scene, is_in_core):
 
 
 def test_trace_has_the_verdict_as_its_title(scene, tmp_path):
+    scene("stale_read", "--trace", "read.trace")
+    assert read_header(tmp_path / "read.trace").title == "No harm in this scene"
+
+
+def test_trace_with_a_bug_has_its_name_as_the_title(scene, tmp_path):
     scene("stale_read", "--bug", "reads-ask-nobody", "--trace", "read.trace")
-    assert read_header(tmp_path / "read.trace").title.startswith("Harm: Server a answers the read r2")
+    assert read_header(tmp_path / "read.trace").title == "reads-ask-nobody"
+
+
+def test_second_bug_is_refused(scene):
+    code, output, error = scene("--bug", "reads-ask-nobody", "--bug", "any-log-is-good-enough")
+    assert (code, output, "one bug" in error) == (2, "", True)
+
+
+def test_bug_that_acts_without_harm_names_the_line(scene):
+    _, _, error = scene("raft_dev_2015", "--bug", "a-change-needs-no-entry-of-the-term")
+    assert re.search(r"The bug has acted in line \d+", error)
+
+
+def test_bug_whose_text_was_changed_is_refused_with_its_file(scene, monkeypatch):
+    bug = EXHIBITS["reads-ask-nobody"]
+    monkeypatch.setattr(bug, "edits", [replace(bug.edits[0], old="a learner has deleted this")])
+    code, output, error = scene("--bug", bug.name)
+    assert (code, output, "src/tfraft/core/" in error) == (2, "", True)
 
 
 def test_trace_does_not_change_the_output(scene):

@@ -182,7 +182,7 @@ def test_uncommitted_write_of_an_isolated_leader_is_lost_in_the_experiment() -> 
                 re.compile("leader of term [2-9]")
             )  # Votes may split.
             await page.get_by_role("button", name="Heal the network").click()
-            await expect(page.get_by_role("log")).to_contain_text(re.compile(f"{name} drops .*never committed"))
+            await expect(page.get_by_role("log")).to_contain_text(re.compile(f"{name} drops .*and stores"))
 
     run(story(), limit_s=LIMIT_S)
 

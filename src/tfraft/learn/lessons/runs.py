@@ -10,6 +10,7 @@ from typing import Final
 
 from tfraft.errors import SettingError
 from tfraft.learn.museum.registry import exhibit_named
+from tfraft.learn.museum.staging import play_own_scene, trace_with_card
 from tfraft.testing.simulator.seeds import run_seed
 from tfraft.testing.simulator.trace import Trace
 
@@ -38,7 +39,7 @@ class ReportingTrace(Trace):
 def trace_of(address: str, report: Callable[[float], object]) -> tuple[str | None, str]:
     """The trace of a run, or None and the reason why there is none. Calls `report` with the share that is done.
 
-    The trace is the same as that of `tf-raft museum run NAME --script`, or of
+    The trace is the same as that of `tf-raft scene --bug NAME`, of `tf-raft museum run NAME --script`, or of
     `tf-raft simulate --basic --seed N --minutes M`: browsers lack Lua, which the mix of a seed may need."""
     match = _ADDRESS.fullmatch(address)
     if match is None:
@@ -60,8 +61,12 @@ def _minutes(text: str) -> float:
 
 
 def trace_of_bug(name: str) -> str:
-    """The trace of the script of a bug. Raises SettingError if there is no such bug."""
+    """The trace of the scene of a bug, or else of its script. Raises SettingError if there is no such bug."""
     exhibit = exhibit_named(name)
+    if exhibit.scene is not None:
+        player, _ = play_own_scene(exhibit, lambda line: None, is_traced=True)
+        return trace_with_card(exhibit, player).decode()
+    assert exhibit.script is not None, "a bug has a scene or a script"
     file = StringIO()
     with exhibit.activated():
         exhibit.script.play([], Trace(file, "museum", exhibit.name))

@@ -1,22 +1,15 @@
-"""Searches for a bug with the simulator, and shows the shortest run with it.
-
-`make museum` writes the results of a search for all bugs to `found.json`: for each, the number of seeds that were
-needed, and the broken rule. The website shows them.
-"""
+"""Searches for a bug with the simulator, and shows the shortest run with it."""
 
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
-from functools import cache
-from pathlib import Path
 from typing import Final
-
-import msgspec
 
 from tfraft.learn.museum.exhibit import Exhibit, Patch, apply_patches
 from tfraft.learn.museum.registry import EXHIBITS
 from tfraft.learn.museum.scripted_cluster import StoryLine
+from tfraft.learn.museum.staging import play_own_scene
 from tfraft.node.reporting.status import Event
-from tfraft.support.record import prepare_decoding, record
+from tfraft.support.record import record
 from tfraft.testing.simulator.plan import Plan, draw_plan
 from tfraft.testing.simulator.seeds import SeedResult, run_plan
 from tfraft.testing.simulator.shrink import shrink
@@ -26,7 +19,6 @@ from tfraft.testing.simulator.violation import Violation
 
 MAX_SEEDS: Final = 100
 """A bug that is not found by this many seeds is only reproduced by its script."""
-_FILE: Final = Path(__file__).with_name("found.json")
 
 
 @record
@@ -54,45 +46,34 @@ def search_by_seeds(exhibit: Exhibit, seeds: Iterable[int]) -> SearchResult | No
 
 
 def search_by_script(exhibit: Exhibit) -> Violation | None:
-    """Run the script of the bug, and return the violation."""
+    """Run the script of the bug, if it has one, and return the violation."""
+    if exhibit.script is None:
+        return None
     with exhibit.activated():
         return exhibit.script.play()
 
 
-@prepare_decoding
 @record
-class Known:
-    """The stored result of the search for a bug.
-
-    `seeds` is the number of seeds that were needed, or 0 if none found the bug. `events` is the total number of their
-    events, and `rule` the rule that the bug broke."""
+class Finding:
+    """What has found a bug: this number of `seeds`, or else its script or scene. `rule` is empty if nothing has."""
 
     seeds: int
-    events: int
     rule: str
 
 
-@cache
-def load_known() -> dict[str, Known]:
-    """The stored results by name of the exhibit."""
-    return msgspec.json.decode(_FILE.read_bytes(), type=dict[str, Known])
+def look_for(name: str, most_seeds: int = MAX_SEEDS) -> Finding:
+    """Search for a bug with the seeds 0, 1, 2 …, and then with its script.
 
-
-def look_for(name: str, most_seeds: int = MAX_SEEDS) -> Known:
-    """Search for a bug again, with the seeds 0, 1, 2 …, and then with its script."""
+    Its scene counts only if no seeds are tried, since it says nothing about the simulator."""
     exhibit = EXHIBITS[name]
-    finding = search_by_seeds(exhibit, range(most_seeds))
-    if finding is not None:
-        return Known(finding.runs, finding.events, finding.violation.rule)
-    violation = search_by_script(exhibit)
-    return Known(0, 0, "" if violation is None else violation.rule)
-
-
-def write(found: dict[str, Known]) -> None:
-    """Store the results."""
-    in_order = {name: found[name] for name in EXHIBITS if name in found}
-    _FILE.write_bytes(msgspec.json.format(msgspec.json.encode(in_order), indent=1) + b"\n")
-    load_known.cache_clear()
+    if result := search_by_seeds(exhibit, range(most_seeds)):
+        return Finding(result.runs, result.violation.rule)
+    if violation := search_by_script(exhibit):
+        return Finding(0, violation.rule)
+    if exhibit.script is None and not most_seeds:
+        _, verdict = play_own_scene(exhibit, lambda line: None)
+        return Finding(0, verdict.outcome)
+    return Finding(0, "")
 
 
 @record
@@ -127,7 +108,9 @@ def story_by_seeds(exhibit: Exhibit, seeds: Iterable[int], shrink_runs: int, tra
 
 
 def story_by_script(exhibit: Exhibit, trace: Trace) -> ExhibitResult | None:
-    """Run the script of the bug. Returns None if there is no violation."""
+    """Run the script of the bug. Returns None if it has none, or if there is no violation."""
+    if exhibit.script is None:
+        return None
     with exhibit.activated(), recorded_events() as lines:
         violation = exhibit.script.play(lines, trace)
     if violation is None:

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.effects import Envelope, Piece, Save, Saved
-from tfraft.core.entry import Entries, Entry, EntryKind
+from tfraft.core.entry import NO_ENTRIES, Entries, Entry, EntryKind
 from tfraft.core.raft import Raft
 from tfraft.support.record import record
 
@@ -47,12 +47,12 @@ class Machine:
 def saved_on(disk: Saved, save: Save) -> Saved:
     """The disk after `save`, as the docstring of `Save` specifies."""
     base = disk.base if save.base is None else save.base
-    rows = list(disk.entries) if save.base is None else []
+    entries = disk.entries if save.base is None else NO_ENTRIES
     if save.first_index:
         kept = save.first_index - base.index - 1
-        assert 0 <= kept <= len(rows), f"a save from index {save.first_index} on does not continue the log on disk"
-        rows = rows[:kept] + list(save.entries)
-    entries = Entries.from_rows(rows)
+        assert 0 <= kept <= len(entries), f"a save from index {save.first_index} on does not continue the log on disk"
+        own = entries.first(kept)
+        entries = Entries(own.terms + save.entries.terms, own.kinds + save.entries.kinds, own.data + save.entries.data)
     return replace(disk, current_term=save.current_term, voted_for=save.voted_for, base=base, entries=entries)
 
 

@@ -31,19 +31,27 @@ send, and their answers. Time counts in election timeouts. In a log, 2:x is
 the write x of term 2, 2:- a no-op, 2:{a,b} a configuration, and (7) a
 snapshot up to index 7. Entries before | are committed, and those with ~ are
 not on disk yet. 3@2 is index 3 of term 2."""
+SHOWN_ENTRIES: Final = 24
+"""Of a longer log, only the end is shown. Otherwise the output would grow with the square of the writes."""
 
 
 def server_text(name: ServerId, machine: Machine) -> str:
     """One server in one line. For one that is down, this is its disk."""
     if machine.raft is None:
         disk = machine.disk
-        rows = [*_base_text(disk.base.index), *map(entry_text, disk.entries)]
+        hidden_count = max(len(disk.entries) - SHOWN_ENTRIES, 0)
+        rows = _base_text(disk.base.index) + _hidden_text(hidden_count)
+        rows += map(entry_text, disk.entries.skip(hidden_count))
         return _server_line(name, "down", disk.current_term, disk.voted_for, rows)
     state = machine.raft.state
-    rows = _base_text(state.log.base_index)
-    if state.commit_index == state.log.base_index:
-        rows.append("|")
-    for index in range(state.log.base_index + 1, state.log.last_index + 1):
+    base_index = state.log.base_index
+    last_hidden = max(base_index, state.log.last_index - SHOWN_ENTRIES)
+    rows = _base_text(base_index)
+    if base_index <= state.commit_index <= last_hidden:
+        rows += [*_hidden_text(state.commit_index - base_index), "|", *_hidden_text(last_hidden - state.commit_index)]
+    else:
+        rows += _hidden_text(last_hidden - base_index)
+    for index in range(last_hidden + 1, state.log.last_index + 1):
         rows.append(entry_text(state.log.entry(index)) + ("" if index <= state.durable_index else "~"))
         if index == state.commit_index:
             rows.append("|")
@@ -58,6 +66,10 @@ def _server_line(name: str, role: str, term: int, voted_for: str | None, log_ent
 def _base_text(base_index: int) -> list[str]:
     """The symbol for compacted entries."""
     return [f"({base_index})"] if base_index else []
+
+
+def _hidden_text(count: int) -> list[str]:
+    return [f"[{count} more]"] if count else []
 
 
 def _configuration_text(configuration: Configuration) -> str:
