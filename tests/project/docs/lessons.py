@@ -60,7 +60,8 @@ def play(lesson: Path, directory: Path, environ: dict[str, str], only: str = "")
         elif typed.line.startswith("tf-raft replay "):
             shell.watch(typed)
         else:
-            shell.run(typed, failure_is_told=bool(lines) and lines[0].line == "echo $?")
+            ends_in_harm = any(line.startswith("# Harm: ") for line in typed.seen)
+            shell.run(typed, failure_is_told=ends_in_harm or (bool(lines) and lines[0].line == "echo $?"))
 
 
 def taken_at_the_prompt(lines: list[Typed]) -> Iterator[Typed]:

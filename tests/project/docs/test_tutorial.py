@@ -66,3 +66,10 @@ def test_exercise_of_lesson_11_leaves_an_outcome_unknown(tmp_path: Path, environ
         terminal.ready()
         replies = [terminal.ask(line) for line in lines]
     assert "UNKNOWN outcome" in " ".join(replies[-1])
+
+
+@pytest.mark.ci
+@every_lesson
+def test_the_scene_of_a_lesson_shows_what_it_says(lesson: Path, tmp_path: Path, environ: dict[str, str]) -> None:
+    assert any(typed.line.startswith("tf-raft scene --bug ") for typed in typed_in(lesson))
+    play(lesson, tmp_path, environ, only="tf-raft scene")

@@ -13,6 +13,7 @@ from tfraft.testing.scenes.scene import Scene
 from tfraft.testing.scenes.stage import BROKEN_RULE, Stage
 
 WITHOUT_THE_BUG: Final = "without the bug"
+_NOTES: Final = ("nothing happens:", "result:", "stopped:")
 
 
 class CorrectScene:
@@ -68,5 +69,5 @@ def _absence_of(effect: str) -> str:
     if " -> " in subject:
         return "there is no such message"
     if subject.endswith(":"):
-        return "this does not happen now"
+        return "this is not so" if subject in _NOTES else "there is no answer yet"
     return f"{subject} stays as it was"

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from contextlib import suppress
+from typing import Final
 
 from tfraft.core.entry import Entry, EntryKind
 from tfraft.store import Store, codec
@@ -9,6 +10,8 @@ from tfraft.store.envelope import CommandEnvelope, EnvelopeError, Registration
 from tfraft.store.replies import parse
 from tfraft.store.session import OutcomeKind
 from tfraft.store.sessions import Sessions
+
+STORE_ANSWERS: Final = ", the store answers "
 
 
 def registration(time_ms: int) -> bytes:
@@ -42,4 +45,4 @@ def reply_at(index: int, committed: Sequence[Entry]) -> str:
             outcome = sessions.apply(entry.data)
     if outcome is None or outcome.kind is not OutcomeKind.DONE:
         return ", but the store refuses it: there is no such session"
-    return f", the store answers {parse(outcome.response)!r}"
+    return f"{STORE_ANSWERS}{parse(outcome.response)!r}"

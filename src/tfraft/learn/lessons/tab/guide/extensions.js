@@ -49,10 +49,10 @@ From this lesson on, the servers run all of tf-raft, with faster timers: a serve
       }),
       {
         bug: "a-transfer-is-answered-when-it-begins",
-        text: "Now a simulated cluster with a bug: the leader confirms a transfer as soon as it is requested. An operator asks s1 to hand over to s2.",
+        text: "Now a simulated cluster with a bug: the leader confirms a transfer as soon as it is requested. An operator asks s1 to hand over to s2. The message that tells s2 to take over will be lost.",
         question: "The operator gets the OK, and switches s1 off. What do clients notice?",
         ...choices(
-          wrong("Nothing: s2 leads", "The OK came before s2 had even started its election."),
+          wrong("Nothing: s2 leads", "The OK only meant that s1 had begun. s2 has never been told to take over."),
           right("Writes fail until a timer runs out"),
           wrong("Confirmed writes are lost", "Those are on a majority, as after any crash of a leader."),
         ),
