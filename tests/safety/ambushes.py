@@ -4,6 +4,7 @@ The reigns of `adversary.py` seldom do harm in this way, since each of them soon
 """
 
 from tests.safety.adversary import Adversary
+from tests.safety.troubles import listed
 from tfraft.core.state import Role
 
 
@@ -24,7 +25,7 @@ class Ambush(Adversary):
         self.loss = 0
         self.start_cluster()
         leader = self.choose(self.voters)
-        if len(self.voters) >= 3 and self.win(leader, self.others(leader)):
+        if len(self.voters) >= 3:
             ambush(leader)
 
     @property
@@ -49,6 +50,8 @@ class Ambush(Adversary):
     def return_messages(self, leader):
         """A leader's messages reach a server much later, and its replies later still."""
         late = self.choose(self.others(leader))
+        self.win(leader, self.others(leader + self.choose([late, ""])))
+        self.do("drop")
         self.do(f"timeout {leader}")
         self.do(f"transfer {leader} {late}" if "transfers" in self.kinds else f"query {leader} {self.handle('r')}")
         former = leader
@@ -79,16 +82,20 @@ class Ambush(Adversary):
 
     def return_leader(self, leader):
         """A former leader reaches a server that has restarted in the middle of saving its successor's entry."""
+        self.win(leader, self.others(leader))
         shared = self.choose(self.others(leader))
         successor = self.choose(self.others(leader + shared))
-        if not self.win(successor, self.others(leader + shared + successor)):
+        if len(self.voters) < 5 or not self.win(successor, self.others(leader + shared + successor)):
             return
         self.do("drop")
         self.do(f"defer-saves {shared}")
         self.write(successor)
         self.do(f"timeout {successor}")
         group = shared + self.choose(self.others(leader + shared + successor))
-        self.exchange(successor, group)
+        for _ in range(self.choose([1, 2, 3])):
+            self.do(f"deliver {successor}->{listed(group)}")
+            self.do(f"save {shared}")
+            self.do(f"deliver {listed(group)}->{successor}")
         self.do(f"restart {shared}")
         self.do(f"catch-up {shared}")
         self.write(leader)
@@ -96,26 +103,20 @@ class Ambush(Adversary):
         self.challenge_commit()
 
     def return_log(self, leader):
-        """A snapshot replaces the long log of a former leader, which then competes with its successor."""
-        for _ in range(self.choose([0, 1, 3])):
-            self.write(leader)
-        self.remove_any(leader)
+        """A snapshot replaces the long log of a former leader. It and its successor each remove the other's helper."""
+        self.win(leader, self.others(leader))
         successor = self.choose(self.others(leader))
+        helper = self.choose(self.others(leader + successor))
+        for _ in range(self.choose([1, 3])):
+            self.write(leader)
+        self.do(f"force {leader} {self.choose(self.others(leader + helper))} {self.handle('m')}")
         if not self.win(successor, self.others(leader + successor)):
             return
+        self.do("drop")
         self.do(f"snapshot {successor}")
-        self.do("drop")
         self.do(f"timeout {successor}")
-        for _ in range(4):
-            if not self.arena.state(leader).log.base_index:
-                self.deliver(successor, leader)
-                self.deliver(leader, successor)
-        self.remove_any(successor)
+        self.exchange(successor, leader)
+        self.do(f"force {successor} {helper} {self.handle('m')}")
         self.write(successor)
-        self.exchange(successor, self.choose(self.others(leader + successor)))
-        self.do("drop")
-        if self.could_win(leader):
-            self.win(leader, "".join(name for name in self.supporters(leader) if name in self.others(leader)))
-
-    def remove_any(self, leader):
-        self.do(f"force {leader} {self.choose(self.others(leader))} {self.handle('m')}")
+        self.exchange(successor, self.others(leader + successor + helper))
+        self.win(leader, helper)

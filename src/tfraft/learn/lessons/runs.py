@@ -10,7 +10,7 @@ from typing import Final
 
 from tfraft.errors import SettingError
 from tfraft.learn.museum.registry import exhibit_named
-from tfraft.learn.museum.staging import play_own_scene, trace_with_card
+from tfraft.learn.museum.staging import opening_of, play_own_scene, trace_with_card
 from tfraft.testing.simulator.seeds import run_seed
 from tfraft.testing.simulator.trace import Trace
 
@@ -69,7 +69,7 @@ def trace_of_bug(name: str) -> str:
     assert exhibit.script is not None, "a bug has a scene or a script"
     file = StringIO()
     with exhibit.activated():
-        exhibit.script.play([], Trace(file, "museum", exhibit.name))
+        exhibit.script.play([], Trace(file, "museum", exhibit.name, opening_of(exhibit)))
     return file.getvalue()
 
 

@@ -1,5 +1,6 @@
 """Searches for a bug with the simulator, and shows the shortest run with it."""
 
+import sys
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import Final
@@ -134,7 +135,8 @@ def recorded_events() -> Iterator[list[StoryLine]]:
     original_on_event = SimulatedHost._on_event
 
     def record_and_handle(self: SimulatedHost, event: Event) -> None:
-        if self._loop.now:  # Leave out the start of the cluster, which is always the same.
+        # The start of the cluster is always the same, and a node that a check interrupts is no part of the story.
+        if self._loop.now and not isinstance(sys.exception(), Violation):
             lines.append(StoryLine(self._loop.now, event.text, event.section))
         original_on_event(self, event)
 

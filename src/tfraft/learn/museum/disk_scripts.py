@@ -16,8 +16,10 @@ from tfraft.testing.simulator.crash_points import (
     CrashedServer,
     changes_of_the_run,
     check_point,
-    ends_at,
+    crash,
+    wrong_log,
 )
+from tfraft.testing.simulator.disk_story import files_text, log_text, operation_text
 from tfraft.testing.simulator.machine.vfs import CrashMode, VirtualFiles
 from tfraft.testing.simulator.trace import Trace
 from tfraft.testing.simulator.violation import Violation
@@ -30,30 +32,36 @@ COMPLETED_OPERATIONS: Final = 70
 
 @dataclass(slots=True)
 class DiskScript:
-    """Actions on the files of a server, which raise Violation if the log or a snapshot is wrong."""
+    """Actions on the files of a server, which raise Violation if the log or a snapshot is wrong.
 
-    actions: Callable[[], None]
+    They make many attempts, and keep the story of the latest one in the list that they get."""
+
+    actions: Callable[[list[str]], None]
 
     def play(self, story: list[StoryLine] | None = None, trace: Trace | None = None) -> Violation | None:
         """Run the script, and return the violation, if any. The trace contains only text, as there are no nodes."""
-        trace = trace or Trace()
-        sentence = (self.actions.__doc__ or "").strip()
-        trace.begin(seed=0, servers=[], time=lambda: 0.0)
-        trace.note(0.0, sentence, "Tell")
-        if story is not None:
-            story.append(StoryLine(0.0, sentence))
+        told: list[str] = []
+        violation = None
         try:
-            self.actions()
-        except Violation as violation:
+            self.actions(told)
+        except Violation as error:
+            violation = error
+        trace = trace or Trace()
+        trace.begin(seed=0, servers=[], time=lambda: 0.0)
+        for text in [(self.actions.__doc__ or "").strip(), *told]:
+            trace.note(0.0, text, "Tell")
+            if story is not None:
+                story.append(StoryLine(0.0, text))
+        if violation is not None:
             trace.broken(0.0, violation)
-            return violation
-        return None
+        return violation
 
 
-def crashes(mode: CrashMode, crash_points: Iterable[int], luck: int = 0) -> None:
+def crashes(told: list[str], mode: CrashMode, crash_points: Iterable[int], luck: int = 0) -> None:
     """Run the operations once for each crash point: the number of the file operation during which to crash."""
     for steps in crash_points:
-        check_point(steps, mode, luck)
+        told.clear()
+        check_point(steps, mode, luck, told.append)
 
 
 def syncs() -> list[int]:
@@ -62,32 +70,32 @@ def syncs() -> list[int]:
 
 
 @DiskScript
-def only_the_process_ends() -> None:
+def only_the_process_ends(told: list[str]) -> None:
     """A process is killed in the middle of a write; later the power goes."""
-    crashes(CrashMode.KILL, syncs()[::4])
+    crashes(told, CrashMode.KILL, syncs()[::4])
 
 
 @DiskScript
-def the_power_goes_in_the_middle_of_a_write() -> None:
+def the_power_goes_in_the_middle_of_a_write(told: list[str]) -> None:
     """The power goes in the middle of a write, of which the disk has the first bytes."""
-    crashes(CrashMode.TORN, syncs()[::4])
+    crashes(told, CrashMode.TORN, syncs()[::4])
 
 
 @DiskScript
-def the_power_goes_and_some_sectors_are_there() -> None:
+def the_power_goes_and_some_sectors_are_there(told: list[str]) -> None:
     """The power goes in the middle of a write, of which the disk has taken some sectors, in any order."""
-    crashes(CrashMode.SECTORS, syncs()[:50], luck=5)
+    crashes(told, CrashMode.SECTORS, syncs()[:50], luck=5)
 
 
 @DiskScript
-def the_power_goes_while_a_snapshot_is_taken() -> None:
-    """The power goes while a snapshot is written and the log behind it trimmed; all is lost that was not synced."""
+def the_power_goes_while_a_snapshot_is_taken(told: list[str]) -> None:
+    """The power goes while a new server creates its files, or while a snapshot is taken."""
     crash_points = [steps for steps, (number, _) in enumerate(changes_of_the_run(), 1) if number in (0, *SNAPSHOTS)]
-    crashes(CrashMode.NOTHING, crash_points)
+    crashes(told, CrashMode.NOTHING, crash_points)
 
 
 @DiskScript
-def a_sync_fails() -> None:
+def a_sync_fails(told: list[str]) -> None:
     """The disk says once that it could not write, and works again. Then the power goes."""
     files = VirtualFiles()
     server = CrashedServer(files)
@@ -99,18 +107,17 @@ def a_sync_fails() -> None:
         server.take(RUN[COMPLETED_OPERATIONS])
     except TfRaftError:
         return  # The server stops without confirming the operation, which is correct.
-    files.crash(CrashMode.NOTHING, lambda: 0.0)
+    confirmed = STATES[COMPLETED_OPERATIONS + 1]
+    told.append(f"The server {operation_text(RUN[COMPLETED_OPERATIONS])}. The sync fails, but it confirms that.")
+    crash(files, CrashMode.NOTHING, lambda: 0.0, told.append)
     saved, _ = CrashedServer(files).load()
-    if saved != STATES[COMPLETED_OPERATIONS + 1]:
-        raise Violation(
-            "a log returns everything that it has stored",
-            f"after {COMPLETED_OPERATIONS + 1} operations were acknowledged, it {ends_at(saved)}",
-        )
+    if saved != confirmed:
+        raise wrong_log("a log returns everything that it has stored", "after a failed sync", saved, confirmed)
 
 
 @DiskScript
-def a_bit_flips() -> None:
-    """After all was synced a bit of the disk is another one; this is tried at many places."""
+def a_bit_flips(told: list[str]) -> None:
+    """Everything has been synced, and then the disk changes one bit."""
     intact = VirtualFiles()
     server = CrashedServer(intact)
     server.load()
@@ -118,15 +125,18 @@ def a_bit_flips() -> None:
         server.take(step)
     intact.crash(CrashMode.NOTHING, lambda: 0.0)
     contents = intact.contents()
+    confirmed = STATES[COMPLETED_OPERATIONS]
     positions = [(path, offset) for path, data in contents.items() for offset in range(len(data))]
     for path, offset in positions[::FLIP_DISTANCE]:
         files = VirtualFiles(contents)
         files.flip(path, offset, offset % 8)
+        told[:] = [
+            f"The server has confirmed {log_text(confirmed)}.",
+            f"A bit flips.\n{files_text(contents, files.contents())}",
+        ]
         try:
             saved, _ = CrashedServer(files).load()
         except TfRaftError:
             continue  # The damage was detected.
-        if saved != STATES[COMPLETED_OPERATIONS]:
-            where = f"a bit flips at byte {offset} of {path.name}"
-            expected = ends_at(STATES[COMPLETED_OPERATIONS])
-            raise Violation("damage is detected", f"{where}, and the log {ends_at(saved)}, where it {expected}")
+        if saved != confirmed:
+            raise wrong_log("damage is detected", f"after a bit has flipped in {path.name}", saved, confirmed)

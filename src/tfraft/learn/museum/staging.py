@@ -28,7 +28,11 @@ def play_own_scene(exhibit: Exhibit, say: Callable[[str], None], *, is_traced: b
     return player, player.play(exhibit.scene.read_text(encoding="utf-8").splitlines())
 
 
+def opening_of(exhibit: Exhibit) -> list[str]:
+    """The first captions of each trace with this bug: its description, and its edit."""
+    return [f"The bug: {title_of(exhibit.name)}. {exhibit.lesson}", "\n".join(exhibit.diff())]
+
+
 def trace_with_card(exhibit: Exhibit, player: Player) -> bytes:
-    """The trace of what `player` has played with this bug. It begins with the description and the edit."""
-    title = title_of(exhibit.name)
-    return player.trace(exhibit.name, opening=[f"The bug: {title}. {exhibit.lesson}", "\n".join(exhibit.diff())])
+    """The trace of what `player` has played with this bug."""
+    return player.trace(exhibit.name, opening_of(exhibit))

@@ -5,6 +5,7 @@
     verbs         all other verbs
     scene         plays lines, without any output. The search of `make safety` uses it.
     player        plays a scene for a reader, and gives the verdict
+    comparison    finds where a bug acts, by playing the same lines without it
     stage         collects the effects of a line, and the steps of a trace
     notation      servers, messages and answers as text
     sessions      requests to the real store

@@ -14,6 +14,7 @@ from tfraft.testing.scenes.stage import BROKEN_RULE, Stage
 
 WITHOUT_THE_BUG: Final = "without the bug"
 _NOTES: Final = ("nothing happens:", "result:", "stopped:")
+_DETAILS: Final = re.compile(r"~|  \(\d+ times\)$")
 
 
 class CorrectScene:
@@ -31,6 +32,8 @@ class CorrectScene:
         buggy = [effects[place] for place in places]
         if buggy == correct:
             return False
+        if _without_details(buggy) != _without_details(correct):
+            buggy, correct = _without_details(buggy), _without_details(correct)
         same_count = next(row for row, (one, other) in enumerate(zip_longest(buggy, correct)) if one != other)
         is_missing, sentences = _difference(buggy[same_count:], correct[same_count:])
         if is_missing:
@@ -47,6 +50,11 @@ class CorrectScene:
         stage = self._scene.arena
         effects = stage.take_effects() if isinstance(stage, Stage) else []
         return [effect for effect in effects if not effect.startswith(BROKEN_RULE)]
+
+
+def _without_details(effects: list[str]) -> list[str]:
+    """How often a message is sent, and what is still being saved, also depend on when a harm ends the move."""
+    return [_DETAILS.sub("", effect) for effect in effects]
 
 
 def _difference(buggy: list[str], correct: list[str]) -> tuple[bool, list[str]]:

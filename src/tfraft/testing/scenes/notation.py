@@ -105,7 +105,8 @@ def message_text(message: Message) -> str:
         case PreVote():
             return f"PreVote, term {message.term}, last {message.last_log_index}@{message.last_log_term}"
         case PreVoteReply():
-            return f"{'would vote' if message.vote_granted else 'would not vote'}, term {message.term}"
+            answer = "would vote" if message.vote_granted else "would not vote"
+            return f"{answer} in term {message.pre_vote_term}, own term {message.term}"
         case RequestVote():
             return f"RequestVote, term {message.term}, last {message.last_log_index}@{message.last_log_term}"
         case RequestVoteReply():
@@ -128,9 +129,9 @@ def message_text(message: Message) -> str:
         case InstallSnapshotReply():
             return f"has {message.offset} bytes of the snapshot at {message.last_index}, term {message.term}"
         case ReadIndex():
-            return f"ReadIndex, term {message.term}"
+            return f"ReadIndex number {message.number}, term {message.term}"
         case ReadIndexReply():
-            return f"read at {message.read_index}, term {message.term}"
+            return f"read at {message.read_index} for number {message.number}, term {message.term}"
         case Busy():
             return f"Busy, term {message.term}"
     return repr(message)  # type: ignore[unreachable]  # A learner has added this kind.

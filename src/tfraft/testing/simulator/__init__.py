@@ -26,6 +26,7 @@
                         which rare states were reached, and a record of all events
     shrink, replays     reduces a failing run, and stores it
     crash_points        a separate test, which crashes the real log at each of its disk operations
+    disk_story          tells what such a crash does to the files
 
 Terms that the whole package uses:
 

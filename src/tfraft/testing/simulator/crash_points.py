@@ -5,7 +5,7 @@ snapshots with trimming of the log. After each crash, all confirmed operations m
 either completely or not at all. The same must hold after continuing from the recovered state.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 from random import Random
@@ -20,8 +20,10 @@ from tfraft.core.entry import Entries, Entry, EntryKind
 from tfraft.errors import TfRaftError
 from tfraft.node.opening import check_consistency
 from tfraft.testing.lab.disk import saved_on, trimmed
+from tfraft.testing.simulator.disk_story import files_text, log_text, names_text, operation_text
 from tfraft.testing.simulator.machine.file_workers import ImmediateWorker
 from tfraft.testing.simulator.machine.vfs import CrashMode, PowerCut, VirtualFiles
+from tfraft.testing.simulator.random_streams import Draw
 from tfraft.testing.simulator.violation import Violation
 
 DIRECTORY: Final = Path("/server")
@@ -32,6 +34,8 @@ CHANGED_AT: Final = 40
 SNAPSHOTS: Final = {60: 30, 120: 96, 160: 119}
 """Maps the number of each operation that takes a snapshot to its index. The last two end in the middle of a save."""
 OPERATIONS: Final = 200
+
+type Tell = Callable[[str], None]
 
 
 def data_of(base: Base) -> bytes:
@@ -115,19 +119,23 @@ def raise_first_error(answers: list[Snapshot | TfRaftError | None]) -> None:
             raise answer
 
 
-def run_until_cut(files: VirtualFiles) -> int:
-    """Execute the run until the simulated power failure. Returns the number of operations that were acknowledged."""
+def run_until_cut(files: VirtualFiles) -> tuple[int, list[str]]:
+    """Execute the run until the simulated power failure.
+
+    Returns the number of operations that were acknowledged, and the files that the next one has removed."""
     done = 0
+    paths = set[Path]()
     try:
         server = CrashedServer(files)
         server.load()
         for step in RUN:
             server.take(step)
             done += 1
+            paths = set(files.inodes)
     except PowerCut, TfRaftError:
         if files.steps_left > 0:
             raise
-    return done
+    return done, sorted(path.name for path in paths - set(files.inodes))
 
 
 def changes_of_the_run() -> list[tuple[int, str]]:
@@ -143,20 +151,23 @@ def changes_of_the_run() -> list[tuple[int, str]]:
     return changes
 
 
-def check_point(steps: int, mode: CrashMode, luck: int = 0) -> None:
+def check_point(steps: int, mode: CrashMode, luck: int = 0, tell: Tell = lambda text: None) -> None:
     """Crash during file operation number `steps`, recover, continue, crash again, and recover once more.
 
     `luck` seeds the choice of which part of a write remains. Raises Violation if anything acknowledged is missing."""
     files = VirtualFiles()
     rng = Random(f"{steps} {mode.name} {luck}")
     files.steps_left = steps
-    done = run_until_cut(files)
-    files.crash(mode, rng.random)
-    where = f"after a crash in change {steps} of the disk ({mode.value}), with {done} operations acknowledged"
+    done, removed = run_until_cut(files)
+    next_text = f" It now {operation_text(RUN[done])}." if done < len(RUN) else ""
+    removed_text = f" So far, it has removed {names_text(removed)}." if removed else ""
+    tell(f"The server has confirmed {log_text(STATES[done])}.{next_text}{removed_text}")
+    crash(files, mode, rng.random, tell)
+    where = f"after a crash in change {steps} of the disk ({mode.name}), with {done} operations acknowledged"
     server = CrashedServer(files)
     saved, latest = load_after_crash(server, where)
     if saved not in STATES[done : done + 2]:
-        raise Violation("a log returns everything that it has stored", f"{where}: it {ends_at(saved)}")
+        raise wrong_log("a log returns everything that it has stored", where, saved, STATES[done])
     finished_index = last_snapshot_index(RUN[:done])
     interrupted_index = last_snapshot_index(RUN[: done + 1])
     found_index = latest.base.index if latest else 0
@@ -167,10 +178,30 @@ def check_point(steps: int, mode: CrashMode, luck: int = 0) -> None:
     following = RUN[recovered_count : recovered_count + 2]
     for step in following:
         server.take(step)
-    files.crash(CrashMode.NOTHING, rng.random)
-    again, _ = load_after_crash(CrashedServer(files), f"{where}, and another power cut")
-    if again != STATES[recovered_count + len(following)]:
-        raise Violation("data is durable once it was read", f"{where}, and another power cut: it {ends_at(again)}")
+    tell(
+        f"The server starts again, and finds {log_text(saved)}."
+        + "".join(f" It {operation_text(step)}." for step in following)
+        + " It confirms all that."
+    )
+    crash(files, CrashMode.NOTHING, rng.random, tell)
+    where += ", and another power cut"
+    again, _ = load_after_crash(CrashedServer(files), where)
+    if again != (confirmed := STATES[recovered_count + len(following)]):
+        raise wrong_log("data is durable once it was read", where, again, confirmed)
+
+
+def crash(files: VirtualFiles, mode: CrashMode, draw: Draw, tell: Tell) -> None:
+    """Crash, and tell what that does to each file."""
+    before = files.contents()
+    files.crash(mode, draw)
+    tell(f"{mode.value.capitalize()}.\n{files_text(before, files.contents())}".rstrip())
+
+
+def wrong_log(rule: str, where: str, found: Saved, confirmed: Saved) -> Violation:
+    """The violation of a server that finds something else in its files than what it has confirmed."""
+    expected = "other entries there" if log_text(found) == log_text(confirmed) else log_text(confirmed)
+    caption = f"the server starts again with {log_text(found)}, although it has confirmed {expected}"
+    return Violation(rule, f"{where}: {caption}", caption)
 
 
 def last_snapshot_index(steps: list[Save | Base]) -> int:
@@ -183,9 +214,6 @@ def load_after_crash(server: CrashedServer, where: str) -> tuple[Saved, Snapshot
     try:
         return server.load()
     except TfRaftError as error:
-        raise Violation("a crash does not count as damage", f"{where}: {error}") from error
-
-
-def ends_at(saved: Saved) -> str:
-    """The end of a log, as text."""
-    return f"ends at index {saved.base.index + len(saved.entries)}, in term {saved.current_term}"
+        cause, _, _ = error.reason.partition(". ")
+        caption = f"the server refuses to start, although its disk has only crashed: {cause}"
+        raise Violation("a crash does not count as damage", f"{where}: {error}", caption) from error

@@ -24,7 +24,7 @@ class CrashMode(StrEnum):
     """What happens to writes that were not synced."""
 
     KILL = "only the process ends: all that was written can be read, and is no more durable than before"
-    NOTHING = "the power goes, and all is lost"
+    NOTHING = "the power goes, and all that was not synced is lost"
     PREFIX = "the power goes: the first writes are there, in order, each whole"
     TORN = "the power goes: the first writes are there, up to a byte in the middle of a sector"
     SECTORS = "the power goes: any sectors are there, in any order, and any new names"
