@@ -68,6 +68,9 @@ def files_in(home):
         ("tf-raft serve --found", ["--founders"]),
         ("tf-raft user add-", ["add-password"]),
         ("tf-raft learn check election --sav", ["--save-input"]),
+        ("tf-raft scene cloud", ["cloudflare_outage"]),
+        ("tf-raft scene --bug any-log", ["any-log-is-good-enough"]),
+        ("tf-raft museum show a-torn", ["a-torn-end-is-taken-for-damage"]),
         ("tf-raft nonsense --fo", []),
     ],
 )

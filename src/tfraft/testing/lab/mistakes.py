@@ -70,6 +70,9 @@ def _calls_of_the_core(thread: int) -> list[FrameType]:
 @contextmanager
 def endless_loops_as_harm() -> Iterator[None]:
     """End the block with Harm if one call of the core takes longer than `PATIENCE_S`."""
+    if sys.platform == "emscripten":  # A browser has no threads. Its page ends a worker that does not answer.
+        yield
+        return
     thread = threading.get_ident()
     ended = threading.Event()
     place = ""

@@ -27,7 +27,11 @@ export class CaptionView {
     change(this.#place, "hidden", !steps.length);
     if (!steps.length) return;
     change(this.#place, "data-kind", steps[step]?.kind);
-    write(this.#text, steps[step]?.text ?? scene.history.header.title);
+    // A run of the museum without servers, such as one of a disk, has no picture. Its text grows instead.
+    const { source, servers } = scene.history.header;
+    const first = source === "museum" && !servers.length ? 0 : step;
+    const texts = steps.slice(Math.max(first, 0), step + 1).map(({ text }) => text);
+    write(this.#text, texts.join("\n\n") || scene.history.header.title);
     write(this.#number, `${step + 1} of ${steps.length}`);
     const isLast = step === steps.length - 1 && scene.player.at >= scene.history.ends;
     change(this.back, "disabled", step <= 0 && scene.player.at <= scene.history.begins);
