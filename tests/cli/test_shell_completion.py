@@ -96,6 +96,12 @@ def test_tab_offers_files_where_a_value_may_name_one(line, offered):
     assert offered(line) == ["file,un"]
 
 
+def test_tab_offers_the_scenes_of_the_user_beside_ours(offered, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "cloudy.txt").touch()
+    assert offered("tf-raft scene cloud") == ["plain,cloudflare_outage", "plain,cloudy.txt"]
+
+
 @pytest.mark.parametrize("option", ["--install-completion", "--show-completion", "--version", "--help"])
 def test_tab_does_not_carry_out_an_option_in_the_line(option, offered, home, monkeypatch):
     monkeypatch.setenv("SHELL", "zsh")

@@ -1,5 +1,7 @@
 """With a bug, the player marks the first effect that the correct core would not have."""
 
+import re
+
 import pytest
 
 from tfraft.learn.museum.registry import EXHIBITS
@@ -22,14 +24,14 @@ def test_mark_follows_the_first_effect_that_differs():
     text = "config elections basic\ncluster a b c d e\ntimeout a\ndeliver a->b\ndeliver b->a\n"
     assert around_the_mark("a-vote-that-comes-twice-counts-twice", text + "late b->a RequestVoteReply 1") == [
         "a  leader     term 1, voted for a  log | 1:-",
-        "without the bug: a stays as it was",
+        "without the bug: a does not change here",
     ]
 
 
 def test_mark_shows_what_the_correct_core_does_instead():
     assert around_the_mark("a-second-candidate-gets-a-vote-too", BASIC + "timeout a\ntimeout b\ndeliver ->c") == [
         "c  follower   term 1, voted for b  log |",
-        "without the bug: c stays as it was",
+        "without the bug: c does not change here",
         "without the bug: c -> b  no vote, term 1: it has voted for a in term 1",
     ]
 
@@ -51,3 +53,15 @@ def test_bug_is_not_active_between_the_lines(bug):
     output = []
     Player(output.append, bug=EXHIBITS[bug].activated).play(EXHIBITS[bug].scene.read_text("utf-8").splitlines())
     assert "No harm" in Player(lambda line: None).play(output).sentence
+
+
+def test_mark_shows_the_answer_that_the_correct_core_gives_later_in_the_move():
+    bug = "an-overwritten-write-is-acknowledged"
+    assert around_the_mark(bug, EXHIBITS[bug].scene.read_text("utf-8"))[1].startswith("without the bug: x: NOT_LEADER")
+
+
+@pytest.mark.slow
+def test_mark_is_not_at_a_message_that_is_only_sent_more_often():
+    bug = "a-server-is-never-told-that-it-is-repaired"
+    _, mark, *_ = around_the_mark(bug, EXHIBITS[bug].scene.read_text("utf-8"))
+    assert re.search(r"s3  follower +term \d+  log", mark)

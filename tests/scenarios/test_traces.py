@@ -94,6 +94,13 @@ def test_trace_of_a_bug_ends_by_marking_the_harm():
     assert "has two leaders" in steps[-1]["text"]
 
 
+@pytest.mark.parametrize(
+    ("bug", "server"), [("a-vote-that-comes-twice-counts-twice", "s1"), ("a-second-candidate-gets-a-vote-too", "s3")]
+)
+def test_trace_marks_the_server_that_has_broken_the_rule_and_not_the_rightful_leader(bug, server):
+    assert played(bug)[1][-1]["node"] == server
+
+
 def test_trace_has_the_links_that_are_cut():
     _, steps = played("cloudflare_outage")
     assert [step["network"]["cuts"] for step in steps if "network" in step][-1] == [["s1", "s3"], ["s3", "s1"]]

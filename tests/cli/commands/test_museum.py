@@ -125,6 +125,12 @@ def test_a_bug_that_is_not_found_is_reported_as_a_failure(
     assert "the simulator misses this bug" in capsys.readouterr().out
 
 
+def test_bug_that_the_seeds_miss_is_shown_by_its_scene(capsys, monkeypatch):
+    monkeypatch.setattr("tfraft.cli.commands.museum.story_by_seeds", lambda *arguments: None)
+    assert museum("run", "a-vote-is-not-saved", "--seeds", "1") == ExitCode.OK
+    assert "# Harm: Term 2 has two leaders" in capsys.readouterr().out
+
+
 def test_a_run_that_fails_with_the_correct_code_is_reported(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -32,6 +32,8 @@ class BugScript:
         """Run the script, then repair everything, and return the violation, if any. Adds the actions to `story`."""
         trace = trace or Trace()
         cluster = ScriptedCluster(quiet_plan(self), [] if story is None else story, trace)
+        if self.actions.__doc__:
+            cluster.tell(" ".join(self.actions.__doc__.split()))
         try:
             self.actions(cluster)
             cluster.end()

@@ -13,8 +13,8 @@ from tfraft.testing.scenes.scene import Scene
 from tfraft.testing.scenes.stage import BROKEN_RULE, Stage
 
 WITHOUT_THE_BUG: Final = "without the bug"
-_NOTES: Final = ("nothing happens:", "result:", "stopped:")
-_DETAILS: Final = re.compile(r"~|  \(\d+ times\)$")
+_NOTES: Final = ("nothing happens:", "result:", "settle:", "stopped:")
+_REPEATS: Final = r"  \(\d+ times\)$"
 
 
 class CorrectScene:
@@ -30,10 +30,12 @@ class CorrectScene:
         correct = self._effects_of(words)
         places = [place for place, effect in enumerate(effects) if not effect.startswith(BROKEN_RULE)]
         buggy = [effects[place] for place in places]
+        # How often a message is sent, and what is still being saved, also depend on when a harm ends the move.
+        buggy, correct = _without(_REPEATS, buggy), _without(_REPEATS, correct)
         if buggy == correct:
             return False
-        if _without_details(buggy) != _without_details(correct):
-            buggy, correct = _without_details(buggy), _without_details(correct)
+        if _without("~", buggy) != _without("~", correct):
+            buggy, correct = _without("~", buggy), _without("~", correct)
         same_count = next(row for row, (one, other) in enumerate(zip_longest(buggy, correct)) if one != other)
         is_missing, sentences = _difference(buggy[same_count:], correct[same_count:])
         if is_missing:
@@ -52,9 +54,8 @@ class CorrectScene:
         return [effect for effect in effects if not effect.startswith(BROKEN_RULE)]
 
 
-def _without_details(effects: list[str]) -> list[str]:
-    """How often a message is sent, and what is still being saved, also depend on when a harm ends the move."""
-    return [_DETAILS.sub("", effect) for effect in effects]
+def _without(pattern: str, effects: list[str]) -> list[str]:
+    return [re.sub(pattern, "", effect) for effect in effects]
 
 
 def _difference(buggy: list[str], correct: list[str]) -> tuple[bool, list[str]]:
@@ -63,6 +64,9 @@ def _difference(buggy: list[str], correct: list[str]) -> tuple[bool, list[str]]:
         return False, [correct[0]]
     if not buggy or buggy[0] in correct:
         return True, [f"also {effect}" for effect in correct[:2] if effect not in buggy]
+    subject = _subject_of(buggy[0])
+    if subject.endswith(":") and (answers := [effect for effect in correct if _subject_of(effect) == subject]):
+        return False, answers[:1]
     instead = [effect for effect in correct[:1] if effect not in buggy]
     return False, [_absence_of(buggy[0]), *instead]
 
@@ -75,7 +79,7 @@ def _subject_of(effect: str) -> str:
 def _absence_of(effect: str) -> str:
     subject = _subject_of(effect)
     if " -> " in subject:
-        return "there is no such message"
+        return "this message is not sent here"
     if subject.endswith(":"):
-        return "this is not so" if subject in _NOTES else "there is no answer yet"
-    return f"{subject} stays as it was"
+        return "this is not so" if subject in _NOTES else "this answer is not given"
+    return f"{subject} does not change here"

@@ -40,13 +40,13 @@ def server_text(name: ServerId, machine: Machine) -> str:
     if machine.raft is None:
         disk = machine.disk
         hidden_count = max(len(disk.entries) - SHOWN_ENTRIES, 0)
-        rows = _base_text(disk.base.index) + _hidden_text(hidden_count)
+        rows = _base_text(disk.base.index, machine) + _hidden_text(hidden_count)
         rows += map(entry_text, disk.entries.skip(hidden_count))
-        return _server_line(name, "down", disk.current_term, disk.voted_for, rows)
+        return _server_line(name, "down", _term_text(disk.current_term, disk.voted_for, machine), rows)
     state = machine.raft.state
     base_index = state.log.base_index
     last_hidden = max(base_index, state.log.last_index - SHOWN_ENTRIES)
-    rows = _base_text(base_index)
+    rows = _base_text(base_index, machine)
     if base_index <= state.commit_index <= last_hidden:
         rows += [*_hidden_text(state.commit_index - base_index), "|", *_hidden_text(last_hidden - state.commit_index)]
     else:
@@ -55,16 +55,22 @@ def server_text(name: ServerId, machine: Machine) -> str:
         rows.append(entry_text(state.log.entry(index)) + ("" if index <= state.durable_index else "~"))
         if index == state.commit_index:
             rows.append("|")
-    return _server_line(name, state.role.value, state.current_term, state.voted_for, rows)
+    return _server_line(name, state.role.value, _term_text(state.current_term, state.voted_for, machine), rows)
 
 
-def _server_line(name: str, role: str, term: int, voted_for: str | None, log_entries: Iterable[str]) -> str:
+def _server_line(name: str, role: str, term: str, log_entries: Iterable[str]) -> str:
+    return f"{name}  {role:9}  {term}  log {' '.join(log_entries)}".rstrip()
+
+
+def _term_text(term: int, voted_for: str | None, machine: Machine) -> str:
     vote = f", voted for {voted_for}" if voted_for else ""
-    return f"{name}  {role:9}  term {term}{vote}  log {' '.join(log_entries)}".rstrip()
+    return f"term {term}{vote}" + (", under repair" if machine.disk.repairing else "")
 
 
-def _base_text(base_index: int) -> list[str]:
+def _base_text(base_index: int, machine: Machine) -> list[str]:
     """The symbol for compacted entries."""
+    if machine.latest is not None and machine.latest.snapshot.base.index < base_index:
+        return [f"({base_index}, but the snapshot ends at {machine.latest.snapshot.base.index})"]
     return [f"({base_index})"] if base_index else []
 
 
@@ -129,9 +135,9 @@ def message_text(message: Message) -> str:
         case InstallSnapshotReply():
             return f"has {message.offset} bytes of the snapshot at {message.last_index}, term {message.term}"
         case ReadIndex():
-            return f"ReadIndex number {message.number}, term {message.term}"
+            return f"ReadIndex number {_number_text(message.number)}, term {message.term}"
         case ReadIndexReply():
-            return f"read at {message.read_index} for number {message.number}, term {message.term}"
+            return f"read at {message.read_index} for number {_number_text(message.number)}, term {message.term}"
         case Busy():
             return f"Busy, term {message.term}"
     return repr(message)  # type: ignore[unreachable]  # A learner has added this kind.
@@ -145,6 +151,11 @@ def _reply_text(reply: AppendEntriesReply) -> str:
     if reply.conflict_index:
         return f"failure, my log ends at {reply.conflict_index - 1}"
     return "failure"
+
+
+def _number_text(number: int) -> str:
+    """A server begins at a random number with many digits."""
+    return str(number) if number < 1000 else f"...{number % 1000:03}"
 
 
 def _round_text(read_round: int) -> str:

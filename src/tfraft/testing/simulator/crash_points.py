@@ -199,7 +199,11 @@ def crash(files: VirtualFiles, mode: CrashMode, draw: Draw, tell: Tell) -> None:
 
 def wrong_log(rule: str, where: str, found: Saved, confirmed: Saved) -> Violation:
     """The violation of a server that finds something else in its files than what it has confirmed."""
-    expected = "other entries there" if log_text(found) == log_text(confirmed) else log_text(confirmed)
+    expected = log_text(confirmed)
+    if log_text(found) == expected:
+        pairs = enumerate(zip(found.entries, confirmed.entries, strict=True), found.base.index + 1)
+        index = next((index for index, (one, other) in pairs if one != other), None)
+        expected = "another vote or configuration" if index is None else f"another command as entry {index}"
     caption = f"the server starts again with {log_text(found)}, although it has confirmed {expected}"
     return Violation(rule, f"{where}: {caption}", caption)
 
