@@ -7,6 +7,7 @@
     player        plays a scene for a reader, and gives the verdict
     comparison    finds where a bug acts, by playing the same lines without it
     stage         collects the effects of a line, and the steps of a trace
+    effect        an effect as text, with the facts behind it
     notation      servers, messages and answers as text
     sessions      requests to the real store
 

@@ -27,14 +27,21 @@ export const isRun = (path) => RUN.test(path);
 /** The trace of a run as a response. It has status 404 if there is no such run, and 500 if Python failed. @param {string} path */
 export async function runOf(path) {
   try {
-    const isRecorded = (await bugs())[/^bugs\/(.*)\.jsonl$/.exec(path)?.[1] ?? ""]?.isRecorded;
-    return await (isRecorded ? load(new URL(`../${path}`, import.meta.url)) : compute(path));
+    const bug = (await bugs())[/^bugs\/(.*)\.jsonl$/.exec(path)?.[1] ?? ""];
+    if (bug?.address) return await leaveFor(bug.address);
+    return await (bug?.isRecorded ? load(new URL(`../${path}`, import.meta.url)) : compute(path));
   } finally {
     endFirst();
   }
 }
 
-/** @typedef {Record<string, {title: string, html: string, isRecorded: boolean} | undefined>} Bugs */
+/** A bug with a scene is played on the page of the puzzles. @param {string} address @returns {Promise<never>} */
+function leaveFor(address) {
+  location.replace(new URL(`../${address}`, import.meta.url));
+  return new Promise(() => {});
+}
+
+/** @typedef {Record<string, {title: string, html: string, isRecorded: boolean, address?: string} | undefined>} Bugs */
 /** @type {Promise<Bugs> | null} */
 let described = null;
 /** The bugs of the museum by name, from `website/museum/build.py`; none without a gallery. @returns {Promise<Bugs>} */

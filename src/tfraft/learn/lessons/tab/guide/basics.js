@@ -10,6 +10,7 @@ import { apart, choices, listed, right, without, wrong } from "./steps.js";
 export const BASICS = [
   {
     summary: "Elections, terms and majorities.",
+    puzzle: "a-vote-that-comes-twice-counts-twice",
     nodes: 5,
     steps: [
       {
@@ -100,6 +101,7 @@ Time is divided into numbered **terms**. Each server has one vote per term, and 
   },
   {
     summary: "How writes reach all servers, and how logs are repaired.",
+    puzzle: "the-entry-before-is-not-checked",
     prepare: (lab) => lab.execute("DEL a"),
     steps: [
       {
@@ -256,6 +258,7 @@ Its match index stays at ${last}: only an acknowledgement raises it, so the lead
   },
   {
     summary: "Why a new leader always has every committed entry.",
+    puzzle: "any-log-is-good-enough",
     prepare: (lab) => lab.execute("SET a 1"),
     steps: [
       {
@@ -325,6 +328,7 @@ The voters make sure of it: a server refuses its vote if the candidate's log is 
   },
   {
     summary: "The rule that many first implementations miss.",
+    puzzle: "entries-of-older-terms-are-committed-by-counting",
     prepare: (lab) => lab.execute("SET a 1"),
     steps: [
       {
@@ -401,6 +405,7 @@ So a leader counts copies only for entries of its own term. When one of them is 
   },
   {
     summary: "What survives a power failure, and why it has to.",
+    puzzle: "a-vote-is-not-saved",
     prepare: (lab) => lab.execute("SET a 1"),
     steps: [
       {
@@ -459,6 +464,7 @@ So it saves three things to disk before it sends a reply that depends on them: i
   },
   {
     summary: "Timing decides who leads and what gets committed, but never undoes a commit.",
+    puzzle: "election-timeouts-are-all-alike",
     further: {
       text: "How much randomness is enough? The notebook `examples/elections.ipynb` measures thousands of elections.",
       label: "See its results",

@@ -7,6 +7,7 @@ import { apart, choices, listed, right, without, wrong } from "./steps.js";
 export const EXTENSIONS = [
   {
     summary: "Changing the leader without waiting for a timeout.",
+    puzzle: "a-transfer-is-answered-when-it-begins",
     steps: [
       {
         text: `If a leader just stops, the others notice only after an election timeout, and clients have to wait. A leader that stops on purpose, say for an upgrade, can do better.
@@ -64,6 +65,7 @@ From this lesson on, the servers run all of tf-raft, with faster timers: a serve
   },
   {
     summary: "Adding and removing servers while the cluster works.",
+    puzzle: "a-change-needs-no-entry-of-the-term",
     prepare: (lab) => lab.execute("SET a 1"),
     steps: [
       {
@@ -145,6 +147,7 @@ So only **one** server is added or removed at a time: every majority of the old 
   },
   {
     summary: "How PreVote protects a working leader.",
+    puzzle: "a-leader-that-is-heard-is-not-protected",
     steps: [
       {
         text: `A server that is cut off gets no heartbeats. In the basic Raft of lessons 1 to 6, it starts one election after another, each with a higher term. On its return, that term forces a perfectly good leader to step down.
@@ -200,6 +203,7 @@ Two rules prevent this. With **PreVote**, a server first asks whether it would w
   },
   {
     summary: "Discarding old entries, and catching up without them.",
+    puzzle: "a-snapshot-goes-backwards",
     prepare: async (lab) => {
       await lab.act("kill", lab.now.followers[0]);
       await lab.execute("SET a 1", "SET a 2");
@@ -260,6 +264,7 @@ In this cluster, one server crashes, and a client then sends \`SET a 1\` and \`S
   },
   {
     summary: "Why a client can safely repeat a request.",
+    puzzle: "a-response-is-not-stored",
     prepare: (lab) => lab.execute("SET visits 0"),
     steps: [
       {
@@ -325,6 +330,7 @@ So each client opens a **session** and numbers its requests. The servers remembe
   },
   {
     summary: "Why even the leader has to ask before it answers.",
+    puzzle: "reads-ask-nobody",
     prepare: (lab) => lab.execute("SET a 1"),
     steps: [
       {

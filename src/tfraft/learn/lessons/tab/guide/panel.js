@@ -40,6 +40,12 @@ function furtherReading({ further }) {
   return make("p", { class: "hint" }, ...formatted(further.text), " ", link);
 }
 
+/** @param {import("./steps.js").Lesson} lesson */
+function offerOfPuzzle({ puzzle }) {
+  const link = make("a", { href: `${addressOf("Puzzles")}#bug=${puzzle}` }, "Break Raft yourself");
+  return make("p", {}, link, ", message by message.");
+}
+
 /** The first step of the course needs only lessons 1 and 3. */
 function offerOfElection() {
   const link = make("a", { href: addressOf("Course") }, "write the election yourself");
@@ -113,7 +119,14 @@ class Guide {
       ? `lesson ${number + 1}, “${TUTORIAL[number].title}”`
       : "the course, in which you write Raft";
     const tip = number === 3 ? offerOfElection() : furtherReading(LESSONS[number - 1]);
-    const ending = make("div", {}, excerpt, tip, make("p", { class: "hint" }, `Next: ${next}.`));
+    const ending = make(
+      "div",
+      {},
+      offerOfPuzzle(LESSONS[number - 1]),
+      excerpt,
+      tip,
+      make("p", { class: "hint" }, `Next: ${next}.`),
+    );
     const onwards = LESSONS[number]
       ? { label: "Next lesson", address: `#lesson=${number + 1}` }
       : { label: "Write your own Raft", address: addressOf("Course") };

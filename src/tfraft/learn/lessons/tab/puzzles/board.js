@@ -1,0 +1,70 @@
+/** Shows a board of `learn/puzzles/board.py`. All of it is shown as text, never as HTML. */
+
+import { byId, make } from "../../view/dom.js";
+import { buttons, row } from "./picture.js";
+
+/** @param {any} board @param {any} before  The board that is shown now, if it belongs to the same game. */
+export function showBoard(board, before) {
+  const focused = /** @type {HTMLElement | null} */ (document.activeElement);
+  const server = focused?.closest(".server")?.ariaLabel;
+  if (!before || board.intro !== before.intro) showCard(board);
+  byId("servers").replaceChildren(...board.servers.map((one, place) => row(one, before?.servers[place])));
+  byId("all").replaceChildren(...buttons(board.moves));
+  byId("requests").replaceChildren(...board.requests.map((text) => make("li", {}, text)));
+  showNews(board);
+  showSteps(board);
+  if (focused && !focused.isConnected) refocus(focused, server);
+}
+
+/** @param {any} board */
+function showCard({ card, intro }) {
+  const { title, about, rule, goal, hint, diff } = card;
+  document.title = `${title} · tf-raft`;
+  const fold = (/** @type {string} */ summary, /** @type {Node} */ content) =>
+    make("details", {}, make("summary", {}, summary), content);
+  const parts = [
+    make("div", { class: "title" }, make("h1", {}, title), make("a", { href: "#" }, "All puzzles")),
+    about && make("p", {}, about),
+    rule && make("p", {}, make("b", {}, "Missing rule: "), rule),
+    goal && make("p", { class: "goal" }, `Your goal: ${goal}`),
+    intro && make("blockquote", {}, intro),
+    hint && fold("A hint", make("p", {}, hint)),
+    diff.length > 0 && fold("The edit of the source", make("pre", {}, diff.join("\n"))),
+  ];
+  byId("card").replaceChildren(...parts.filter(Boolean));
+}
+
+/** @param {any} board */
+function showNews({ caption, story, verdict, card, move, texts }) {
+  const { kind, sentence, obstacle, moral } = verdict;
+  const onwards = make("a", { href: card.following || "#" }, card.following ? "Next puzzle" : "All puzzles");
+  const parts = [
+    sentence &&
+      make("p", { "data-verdict": kind }, make("b", {}, sentence), `${obstacle} ${moral}`, kind === "won" && onwards),
+    caption && make("blockquote", {}, caption),
+    story.length > 0 && make("ul", {}, ...story.map((text) => make("li", {}, text))),
+    !move && !kind && make("p", {}, texts.next ? "Press Next, or make a move of your own." : "Make your first move."),
+  ];
+  byId("news").replaceChildren(...parts.filter(Boolean));
+  byId("news").scrollTop = 0;
+}
+
+/** @param {any} board */
+function showSteps({ texts, position, is_ours: isOurs }) {
+  /** A button that leads to another text. @param {string} name @param {string} label @param {string} [key] */
+  const jump = (name, label, key) =>
+    make("button", { "data-text": name, "data-key": key, disabled: !(name in texts) }, label);
+  const steps = [jump("undo", "Undo", "u"), jump("next", "Next", "n"), make("span", { class: "hint" }, position)];
+  if (texts.show) steps.push(isOurs ? jump("new", "My game") : jump("show", "Show me"));
+  byId("steps").replaceChildren(...steps);
+  byId("tools").replaceChildren(jump("start", "Undo all"), make("button", { id: "copy" }, "Copy link"));
+}
+
+/** The focus stays on its button, or else at its server. @param {HTMLElement} old @param {string | null} [server] */
+function refocus(old, server) {
+  const nameOf = (/** @type {Element} */ one) => one.ariaLabel ?? one.textContent;
+  const candidates = [...document.querySelectorAll("#board button:enabled:not(.letter), .server")];
+  const same = candidates.find((one) => nameOf(one) === nameOf(old));
+  const next = same ?? candidates.find((one) => server && one.ariaLabel === server) ?? byId("board");
+  next.focus({ preventScroll: true });
+}
