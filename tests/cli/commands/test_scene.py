@@ -2,6 +2,7 @@
 
 import io
 import re
+import shlex
 import sys
 from dataclasses import replace
 
@@ -170,14 +171,45 @@ def test_verbs_are_listed_with_their_usage(scene):
 
 
 def test_guide_shows_what_its_scene_does(scene, tmp_path):
-    (tmp_path / "votes.txt").write_text(the_block("docs/directing.md", "config ").text, "utf-8")
-    correct, broken = the_block("docs/directing.md", "tf-raft scene").text.splitlines()
+    (tmp_path / "votes.txt").write_text(the_block("docs/puzzles.md", "config ").text, "utf-8")
+    correct, broken = the_block("docs/puzzles.md", "tf-raft scene").text.splitlines()
     assert scene(*correct.split()[2:])[0] == 0
     _, output, _ = scene(*broken.split()[2:])
-    shown = the_block("docs/directing.md", "deliver a,b").text
+    shown = the_block("docs/puzzles.md", "deliver a,b").text
     assert [part for part in shown.split("…\n") if part not in output] == []
 
 
 def test_command_of_the_readme_loses_a_write(scene):
     (command,) = re.findall(r"`tf-raft scene (.*?)` loses a write", (ROOT / "README.md").read_text("utf-8"))
     assert "without the write" in scene(*command.split())[1].splitlines()[-1]
+
+
+# --- The links of puzzles ---
+
+WON = "puzzles.html#bug=followers-answer-reads&scene=config+elections+basic%0Acluster+s1+s2+s3%0A"
+WON += "elect+s1%0Apropose+s1+w1%0Adeliver%0Aquery+s3+r1%0A"
+
+
+def test_teachers_command_in_the_guide_finds_a_win(scene):
+    code, output, _ = scene(*shlex.split(the_block("docs/teaching.md", "tf-raft scene --judge").text)[2:])
+    assert (code, output.splitlines()[-1]) == (0, "# Won in 3 moves: writes-are-acknowledged-when-they-are-appended")
+
+
+@pytest.mark.parametrize(
+    ("link", "reason"),
+    [
+        (WON.replace("query", "%23+query"), "No harm is done."),
+        (WON.replace("query", "%23+------+paused+here+------%0Aquery"), "No harm is done."),
+        (WON.replace("s3%0Aelect", "s3+s4%0Aelect"), "does not begin as the puzzle does."),
+    ],
+    ids=["no harm", "paused", "another cluster"],
+)
+def test_link_that_does_not_win_is_judged_with_the_reason(scene, link, reason):
+    code, output, _ = scene("--judge", link)
+    assert code == 5
+    assert output.endswith(f"{reason}\n")
+
+
+@pytest.mark.parametrize("link", [WON.partition("&")[0], "https://example.org/", WON.replace("elect", "eject")])
+def test_link_that_is_cut_off_or_wrong_is_refused(scene, link):
+    assert scene("--judge", link)[:2] == (2, "")

@@ -36,10 +36,9 @@ def test_talk_prints_what_is_recorded(name, network):
     assert (done.returncode, done.stdout) == (0, (PRINTED / name).read_text("utf-8"))
 
 
-@pytest.mark.parametrize(("page", "start"), [("docs/directing.md", "> PARTITION"), ("README.md", "> ON ")])
-def test_page_quotes_its_talk(page, start):
+def test_guide_quotes_its_talk():
     printed = (PRINTED / "lost_write.txt").read_text("utf-8").splitlines()
-    assert set(the_block(page, start).text.splitlines()) <= set(printed)
+    assert set(the_block("docs/directing.md", "> PARTITION").text.splitlines()) <= set(printed)
 
 
 def test_program_loses_its_write(capsys):

@@ -4,6 +4,7 @@ Each browser tab has its own worker, a Python interpreter that runs the cluster 
 
 tab/            the scripts of the page; `tab/guide/` has the texts, experiments and exercises
 page            the HTML of the page
+puzzles_page    the HTML of the puzzles, which use the same workers
 dashboard       the dashboard of `tf-raft start`, which also serves the lessons
 app             the routes below /learn/
 worker_pool     starts a worker process for each tab

@@ -1,9 +1,22 @@
-/** Shows a board of `learn/puzzles/board.py`. All of it is shown as text, never as HTML. */
+/** Shows a board of `learn/puzzles/board.py`. All of it is shown as text, never as HTML.
+ *
+ * @import {Move, Server} from "./picture.js"
+ *
+ * @typedef {{title: string, about: string, rule: string, goal: string, hint: string, diff: string[],
+ *   following: string}} Card
+ * @typedef {{kind: string, sentence: string, obstacle: string, moral: string}} Verdict
+ * @typedef {{card: Card, text: string, verdict: Verdict, played: string, texts: Record<string, string>,
+ *   is_ours: boolean, move: number, position: string, intro: string, caption: string, story: string[],
+ *   servers: Server[], moves: Move[], requests: string[]}} Board
+ */
 
 import { byId, make } from "../../view/dom.js";
 import { buttons, row } from "./picture.js";
 
-/** @param {any} board @param {any} before  The board that is shown now, if it belongs to the same game. */
+/** @param {unknown} part @returns {part is Element} */
+const isElement = (part) => part instanceof Element;
+
+/** @param {Board} board @param {Board | null} before  The board that is shown now, if it belongs to the same game. */
 export function showBoard(board, before) {
   const focused = /** @type {HTMLElement | null} */ (document.activeElement);
   const server = focused?.closest(".server")?.ariaLabel;
@@ -16,7 +29,7 @@ export function showBoard(board, before) {
   if (focused && !focused.isConnected) refocus(focused, server);
 }
 
-/** @param {any} board */
+/** @param {Board} board */
 function showCard({ card, intro }) {
   const { title, about, rule, goal, hint, diff } = card;
   document.title = `${title} · tf-raft`;
@@ -31,10 +44,10 @@ function showCard({ card, intro }) {
     hint && fold("A hint", make("p", {}, hint)),
     diff.length > 0 && fold("The edit of the source", make("pre", {}, diff.join("\n"))),
   ];
-  byId("card").replaceChildren(...parts.filter(Boolean));
+  byId("card").replaceChildren(...parts.filter(isElement));
 }
 
-/** @param {any} board */
+/** @param {Board} board */
 function showNews({ caption, story, verdict, card, move, texts }) {
   const { kind, sentence, obstacle, moral } = verdict;
   const onwards = make("a", { href: card.following || "#" }, card.following ? "Next puzzle" : "All puzzles");
@@ -45,11 +58,11 @@ function showNews({ caption, story, verdict, card, move, texts }) {
     story.length > 0 && make("ul", {}, ...story.map((text) => make("li", {}, text))),
     !move && !kind && make("p", {}, texts.next ? "Press Next, or make a move of your own." : "Make your first move."),
   ];
-  byId("news").replaceChildren(...parts.filter(Boolean));
+  byId("news").replaceChildren(...parts.filter(isElement));
   byId("news").scrollTop = 0;
 }
 
-/** @param {any} board */
+/** @param {Board} board */
 function showSteps({ texts, position, is_ours: isOurs }) {
   /** A button that leads to another text. @param {string} name @param {string} label @param {string} [key] */
   const jump = (name, label, key) =>
