@@ -236,7 +236,8 @@ def two_votes_do_not_win(before, after):
 
 @claim(1, 4)
 def one_leader_remains(before, after):
-    assert f"have taken the other side to term {before.term}" in before.text
+    named = re.search(rf"have taken (.*) to term {before.term}\b", before.text)[1]
+    assert {before.nodes[name]["term"] for name in re.findall(r"s\d", named)} == {before.term}
     assert f"{before.leader} stepped down: every server that sees a higher term adopts it" in after.result
     stepping_down = after.until(before.leader, "role", lambda role: role == "follower")
     assert dict(stepping_down.changes("term"))[before.leader] >= before.term

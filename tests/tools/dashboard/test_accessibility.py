@@ -40,7 +40,9 @@ def test_dashboard_has_no_serious_fault(site):
     ("address", "shown"),
     [
         ("museum/", "article"),
-        ("#bug=any-log-is-good-enough", "#guide .text"),
+        ("#bug=a-leader-that-is-removed-goes-on", "#guide .text"),
+        ("live/puzzles.html", "#puzzles"),
+        ("live/puzzles.html#bug=logs-are-compared-by-length-first&show=yes", ".server"),
         ("#lessons", ".lessons"),
         ("learn/", ".cm-content"),
         ("docs/teaching.html", "article"),

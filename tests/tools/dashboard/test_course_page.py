@@ -236,6 +236,18 @@ def test_link_that_is_cut_off_is_reported(site, engine):
     visit(engine, site, "museum/", story, "course-cut-link")
 
 
+def test_whole_replay_is_in_sight_beside_the_open_task(site):
+    async def story(page):
+        await check(page, TWO_MISTAKES, "failed")
+        await page.evaluate(WAIT_FOR_REPLAY)
+        await page.locator("#replay").evaluate("(frame) => frame.scrollIntoView()")
+        await expect(page.locator("#replay")).to_be_in_viewport(ratio=0.99)
+        for part in ("#picture", "#logs", "#playback"):
+            await expect(page.frame_locator("#replay").locator(part)).to_be_in_viewport(ratio=0.99)
+
+    visit("chromium", site, "learn/", story, "course-replay")
+
+
 @in_two_engines
 def test_code_that_cannot_run_has_no_replay(site, engine):
     async def story(page):

@@ -231,7 +231,7 @@ def test_exercise_explains_the_terms_of_a_server_that_was_cut_off(lessons_url):
                     break
             await expect(state).to_contain_text(f"{follower} is in term")
             await press(page, f"Connect {follower}")
-            await expect(state).to_contain_text(f"jumped from {term} to")
+            await expect(state).to_contain_text(f"of {report['cluster']['leader']} jumped from {term} to")
             await expect(state).to_be_in_viewport()
 
     run(story(), LIMIT_S)

@@ -76,7 +76,7 @@ def test_one_worker_too_many_ends_the_least_recently_used():
         assert MAX_WORKERS == 3
         pool = WorkerPool()
         async with pool.running("a"), pool.running("b") as unused, pool.running("c"):
-            pool.write("a", b"")
+            pool.write("a", b"", 1)
             async with pool.running("d"):
                 messages = [json.loads(line) async for line in unused.output() if line.strip()]
                 assert messages == [{"ended": TOO_MANY_TABS}]

@@ -51,6 +51,20 @@ def test_page_stages_a_lost_write():
     run(story(), limit_s=LIMIT_S)
 
 
+def test_first_screen_tells_that_an_entry_is_overwritten():
+    async def story():
+        cluster = open_cluster("memory", 3, manual=True)
+        async with Dashboard(cluster, "127.0.0.1:0") as panel, cluster, browsing(panel.url, "overwritten") as page:
+            await expect(leader_in(page)).to_be_visible()
+            await cluster.partition([["n1"]])
+            await cluster.execute_on("n1", ["SET", "x", "1"])
+            await cluster.time_out("n3")
+            await cluster.heal()
+            await expect(page.locator("[data-view=simple] #feed")).to_contain_text("n1 drops entry 2 (SET x 1)")
+
+    run(story(), limit_s=LIMIT_S)
+
+
 LABELLED_MESSAGES = """async () => {
     const { history } = tfraftApp.live;
     const from = history.tracker.messages.length;

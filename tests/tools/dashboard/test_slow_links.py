@@ -12,7 +12,7 @@ from tests.tools.dashboard.test_tab import LIMIT_S, START_MS
 
 pytestmark = [pytest.mark.slow, pytest.mark.process, pytest.mark.timeout(1200)]
 
-BUG = "any-log-is-good-enough"
+BUG = "a-leader-that-is-removed-goes-on"
 TWO_UPDATES_MS = 2000
 """The page updates its address once per second."""
 

@@ -14,7 +14,7 @@ from tfraft.learn.museum.registry import EXHIBITS
 from tfraft.testing.simulator.seeds import run_seed
 from tfraft.testing.simulator.trace import Trace
 
-BUG = "any-log-is-good-enough"
+BUG = "a-leader-that-is-removed-goes-on"
 SEED = 7
 MINUTES = 0.05
 
@@ -30,7 +30,7 @@ def test_tab_computes_the_same_runs_as_a_terminal_and_plays_them_from_a_link(sit
         async with browsing(f"{site}/live/#bug={BUG}&at=1", "tab-bug", site=site) as page:
             await expect(page.locator("#cluster")).to_contain_text(BUG, timeout=START_MS)
             await page.get_by_label("Position in the history").fill("1")
-            await expect(page.locator("#caption[data-kind=violation]")).to_contain_text("Harm: ")
+            await expect(page.locator("#caption[data-kind=violation]")).to_contain_text("This breaks the rule")
 
             traces = [
                 await page.evaluate("path => fetch(path).then((response) => response.text())", path)
@@ -45,7 +45,7 @@ def test_tab_computes_the_same_runs_as_a_terminal_and_plays_them_from_a_link(sit
 @pytest.mark.parametrize(
     ("name", "caption", "leaders"),
     [
-        ("half-of-an-even-number-is-a-quorum", "Term 1 has two leaders", 2),
+        ("a-leader-that-is-removed-goes-on", "s1 still leads, although its removal is committed", 1),
         ("a-restored-backup-talks-to-the-old-members", "would drop committed entries up to 4. This breaks", 1),
     ],
 )
@@ -77,6 +77,17 @@ def test_run_of_a_disk_shows_its_files_step_by_step(site):
     run(story(), limit_s=LIMIT_S)
 
 
+@of_the_built_site
+def test_run_of_a_seed_is_not_called_a_live_cluster(site):
+    async def story():
+        async with browsing(f"{site}/#seed={SEED}&minutes={MINUTES}", "seed-link", site=site) as page:
+            await expect(page.locator(".progress:has(select)")).to_be_attached(timeout=START_MS)
+            await expect(page.locator(".top h1")).to_have_text("Simulated run")
+            await expect(page.get_by_text("Send it a command")).to_be_hidden()
+
+    run(story(), limit_s=LIMIT_S)
+
+
 def test_progress_of_a_seed_increases_until_its_end():
     shares = []
     trace, _ = trace_of(f"seeds/{SEED}.jsonl?minutes={MINUTES}", shares.append)
@@ -88,7 +99,7 @@ def test_progress_of_a_seed_increases_until_its_end():
 @pytest.mark.parametrize(
     ("address", "reason"),
     [
-        ("bugs/any-log-is-good.jsonl", f"Did you mean {BUG}"),
+        ("bugs/any-log-is-good.jsonl", "Did you mean any-log-is-good-enough"),
         ("seeds/seven.jsonl", "'seven'"),
         ("seeds/7.jsonl?minutes=1.2.3", "'1.2.3'"),
         ("seeds/7.jsonl?minutes=1000", "up to 10 simulated minutes"),

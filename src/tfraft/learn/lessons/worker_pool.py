@@ -29,9 +29,13 @@ class WorkerProcess:
         self._process = process
         self._errors = errors
         self._end_reason = ""
+        self._last_number = 0
 
-    def write(self, lines: bytes) -> None:
-        """Pass messages of the page to the process, unless it has ended."""
+    def write(self, lines: bytes, number: int) -> None:
+        """Pass messages of the page to the process, unless it has ended, or has got those with this number."""
+        if number <= self._last_number:
+            return
+        self._last_number = number
         assert self._process.stdin is not None, "its standard input is a pipe"
         with suppress(OSError, RuntimeError):  # uvloop raises the latter for a closed pipe.
             self._process.stdin.write(lines)
@@ -100,12 +104,12 @@ class WorkerPool:
                 self._workers.pop(worker, None)
                 await worker.close()
 
-    def write(self, name: str, lines: bytes) -> None:
+    def write(self, name: str, lines: bytes, number: int) -> None:
         """Pass messages to a worker. If it has ended, they are dropped: its output has told the page."""
         for worker, its_name in self._workers.items():
             if its_name == name:
                 self._workers[worker] = self._workers.pop(worker)  # Now it is the most recently used.
-                worker.write(lines)
+                worker.write(lines, number)
                 return
 
     def close(self) -> None:

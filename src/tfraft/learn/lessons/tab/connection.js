@@ -9,6 +9,8 @@ import { ownerChecked } from "../server/owner.js";
 /** Whether the worker computes the stories of bugs. Otherwise they are files. */
 export const COMPUTES_STORIES = true;
 
+const RETRY_PAUSES_MS = [100, 500, 2000];
+
 /** @returns {never} */
 function noAnswer() {
   throw new Error("tf-raft does not answer. If it has quit, first start it again in your terminal.");
@@ -28,6 +30,7 @@ class RemoteWorker extends EventTarget {
   #address = new URL(`../workers/${crypto.getRandomValues(new Uint32Array(2)).join("")}`, import.meta.url).href;
   #connection = new AbortController();
   #unsent = "";
+  #requestCount = 0;
   /** The latest request. Each waits for the one before, so that messages keep their order. @type {Promise<unknown>} */
   #sent;
 
@@ -54,7 +57,15 @@ class RemoteWorker extends EventTarget {
   async #flush() {
     const lines = this.#unsent;
     this.#unsent = "";
-    if (lines) await this.#post(`${this.#address}/messages`, lines);
+    if (!lines) return;
+    // The request or its response may get lost. By its number, the server knows a repetition.
+    const address = `${this.#address}/messages?number=${++this.#requestCount}`;
+    for (const pauseMs of RETRY_PAUSES_MS) {
+      if (await this.#post(address, lines).catch(() => null)) return;
+      if (this.#connection.signal.aborted) return;
+      await new Promise((done) => setTimeout(done, pauseMs));
+    }
+    await this.#post(address, lines);
   }
 
   /** @param {string} address @param {string} [body] */

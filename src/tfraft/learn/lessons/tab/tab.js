@@ -9,6 +9,7 @@
  * | {id, method, path, headers, body} | {id, part, value}, until the page sends {id, cancel: true} |
  * | {isRunning} | none; time stops or continues |
  * | {id, clock: true} | {id, now: seconds} |
+ * | {board: address} | {board: JSON}, for the page of the puzzles |
  * | {run: address} | {computed: share}, then {trace: text}, {refused: text} or {failed: text} |
  *
  * At any time, the worker may send {server, applied, lines} with the data of a server, or {ended: text}.
@@ -232,6 +233,11 @@ class TabEvents extends EventTarget {
   close() {
     this.#isClosed = true;
     time.removeEventListener("change", this.#reportTime);
+  }
+
+  /** The page calls this when it reads an event late. */
+  catchUp() {
+    if (!given) void time.catchUp(clusterTime);
   }
 
   /** @param {string} path */

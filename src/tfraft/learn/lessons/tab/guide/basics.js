@@ -55,10 +55,11 @@ Time is divided into numbered **terms**. Each server has one vote per term, and 
       }),
       ({ down, running, nodes, term }) => {
         const claimant = running.find((id) => nodes[id].role === "leader");
+        const ahead = listed(running.filter((id) => nodes[id].term === term));
         return {
-          text: `The network is repaired, and ${down[0]}, the first leader, starts again. The failed elections have taken the other side to term ${term}.`,
+          text: `The network is repaired, and ${down[0]}, the first leader, starts again. The failed elections have taken ${ahead} to term ${term}.`,
           showsVotes: true,
-          question: `What will ${claimant} do when it hears of their term?`,
+          question: `What will ${claimant} do when it hears of that term?`,
           ...choices(
             right("Adopt that term, and become a follower"),
             wrong("Adopt that term, and keep leading", "It was elected for one term only."),

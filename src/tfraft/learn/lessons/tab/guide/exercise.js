@@ -186,10 +186,12 @@ function noteOnTerms({ before, after }) {
   const { term } = after.nodes[after.leader];
   const ahead = after.running.find((id) => after.nodes[id].term > term);
   if (ahead) return `${ahead} is in term ${after.nodes[ahead].term}: each failed election raises its term.`;
-  const lowest = Math.min(...before.running.map((id) => before.nodes[id].term));
-  const earlier = before.leader ? before.nodes[before.leader].term : lowest;
-  if (term <= earlier + 1) return "";
-  return `The term jumped from ${earlier} to ${term}: failed elections raise it, too, and all servers adopt the highest.`;
+  // The picture may have shown this term before, at another server. So the sentence names its server.
+  const hasJumped = (/** @type {string} */ id) => after.nodes[id]?.term === term && term > before.nodes[id].term + 1;
+  const jumper = [before.leader, ...before.running].find((id) => id && hasJumped(id));
+  if (!jumper) return "";
+  const jump = `The term of ${jumper} jumped from ${before.nodes[jumper].term} to ${term}`;
+  return `${jump}: failed elections raise terms, too, and all servers adopt the highest.`;
 }
 
 /** Which commands wait, or why their answers need not follow their order. @param {Turn} turn @param {string[]} waiting */

@@ -70,6 +70,7 @@ class Guide {
   /** @param {Scene} scene */
   show(scene) {
     this.#lesson?.show(scene);
+    write(this.#heading, app.opened && app.linked ? "Simulated run" : "Live cluster");
     const bug = app.opened && app.linked?.kind === "bug" ? app.linked.name : "";
     if (bug !== this.#bug) void this.#describe(bug);
   }
@@ -174,7 +175,6 @@ class Guide {
     this.#lesson?.focus();
     change(document.body, "data-guide", part.toLowerCase() || null);
     for (const link of siteLinks()) change(link, "aria-current", link.textContent === (part || "Cluster") && "page");
-    write(this.#heading, part === "Museum" ? "Simulated run" : "Live cluster");
     document.title = `${title || "A live Raft cluster"} · tf-raft`;
   }
 }

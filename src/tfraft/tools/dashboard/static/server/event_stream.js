@@ -8,6 +8,9 @@ import { addressOf } from "./api.js";
 
 /** Maximum correction of the clock per event. */
 const DRIFT_S = 0.0001;
+/** A page that reads an event this late is too slow for its cluster. */
+const MAX_LAG_S = 1;
+const LAG_MARGIN_S = 0.1;
 const CHECK_EVERY_MS = 1000;
 /** A stream without events for this long is replaced: a proxy may keep it open although its server is gone. */
 const SILENCE_S = 5;
@@ -110,6 +113,15 @@ export class EventStream {
     // Events arrive in batches, with a small delay. The correction follows a clock that runs at another speed.
     this.#ahead = Math.max(event.t - here(), this.#ahead - DRIFT_S);
     this.#add(event);
+    if (this.present - event.t > MAX_LAG_S) this.#catchUp(event.t);
+  }
+
+  /** Stop the cluster of a worker until we have read its events. @param {number} t  The time of a late one. */
+  #catchUp(t) {
+    if (!this.#source || !("catchUp" in this.#source) || this.#stopped !== null) return;
+    /** @type {any} */ (this.#source).catchUp();
+    // If our clock is merely ahead, each event would stop the cluster again.
+    if (this.#stopped !== null) this.#stopped = Math.min(this.#stopped, t + MAX_LAG_S - LAG_MARGIN_S);
   }
 
   /** Stop the clock, or let it continue from there, for a cluster whose own time does the same. @param {boolean} isRunning */

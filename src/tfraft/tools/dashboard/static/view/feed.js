@@ -81,7 +81,7 @@ function walk(list, event) {
 /** @param {Scene} scene @param {boolean} isBrief */
 function notableEvents({ history, player }, isBrief) {
   let { moments } = history.notableEvents;
-  if (isBrief) moments = moments.filter(({ event }) => !DETAILS.has(event.action));
+  if (isBrief) moments = moments.filter(({ event, isLoss }) => isLoss || !DETAILS.has(event.action));
   const count = countUpTo(moments, player.at, (moment) => moment.at);
   return moments.slice(Math.max(0, count - SHOWN), count);
 }
