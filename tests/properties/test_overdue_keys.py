@@ -111,7 +111,7 @@ def test_each_command_treats_overdue_keys_and_fields_as_missing(source, monkeypa
         for case in cases_of(words):
             prepare(old, case)
             prepare(new, case)
-            assert new.first_database.overdue
+            assert new.first_database.has_overdue
             if is_read(words):
                 changes = new.changes
                 assert ask(new, *words) == ask(old, *words), (words, case)
@@ -185,7 +185,7 @@ def test_a_replica_that_reads_and_takes_snapshots_has_the_same_state(history):
     for time_ms, command in history:
         store.advance(time_ms)
         corpus.assert_same_reply(replica.apply(time_ms, command), store.apply(command), command)
-        assert replica.store.first_database.overdue == store.first_database.overdue, command
+        assert replica.store.first_database.extra_removals == store.first_database.extra_removals, command
     replica.finish_snapshot()
     assert replica.store.digest() == store.digest()
     assert corpus.fingerprint_of(replica.store) == corpus.fingerprint_of(store)

@@ -9,6 +9,7 @@ from tfraft.core.effects import Envelope, Piece, Save, Saved
 from tfraft.core.entry import NO_ENTRIES, Entries, Entry, EntryKind
 from tfraft.core.raft import Raft
 from tfraft.support.record import record
+from tfraft.testing.lab.basics import Chance
 
 
 @record
@@ -21,7 +22,7 @@ class File:
 
 @dataclass(slots=True)
 class Machine:
-    """One server with its disk."""
+    """One server with its disk, its clock and its faults."""
 
     disk: Saved
     raft: Raft | None
@@ -42,6 +43,25 @@ class Machine:
     """The written bytes of the leader's snapshot."""
     applied: list[Entry] = field(default_factory=list)
     """The state machine: all applied entries from index 1 on, including those restored from a snapshot."""
+
+    # Only an arena uses the rest.
+    chance: Chance = field(default_factory=lambda: Chance(0.0, 0))
+    clock_rate: float = 1.0
+    priority: int = 0
+    deferred_turns: int = 0
+    """The number of inputs that the server will take without a turn."""
+    is_lagging: bool = False
+    """Whether it is slow to apply entries and to load snapshots."""
+    loading: File | None = None
+    """The snapshot that its state machine is about to load."""
+    garbles_snapshot: bool = False
+    """Whether the next snapshot that it receives gets a wrong checksum."""
+    is_wiped: bool = False
+    """Whether it has lost its disk without noticing. It then gets no entries until the faults end."""
+    longest_delay_s: float = 0.0
+    """Of an AppendEntries to this server."""
+    woke_at: float | None = None
+    """The last time at which it could tell that it had been asleep."""
 
 
 def saved_on(disk: Saved, save: Save) -> Saved:

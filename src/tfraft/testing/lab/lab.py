@@ -13,8 +13,8 @@ from typing import Final
 from tfraft.core.base import Base, Snapshot
 from tfraft.core.config import RaftConfig
 from tfraft.core.configuration import Configuration, ServerId
-from tfraft.core.effects import Effects, Envelope, Saved
-from tfraft.core.entry import EntryKind
+from tfraft.core.effects import Committed, Effects, Envelope, Saved
+from tfraft.core.entry import Entry, EntryKind
 from tfraft.core.idle import is_idle
 from tfraft.core.messages import AppendEntries, InstallSnapshot, Message, sender_of
 from tfraft.core.raft import Raft
@@ -400,19 +400,27 @@ class Lab(Callers):
             self.raft(name).snapshot_installed(effects.installed)
         if effects.committed is not None:
             assert effects.committed.first_index == len(machine.applied) + 1, "applied out of order"
-            machine.applied.extend(effects.committed.entries)
-            for index, handle in enumerate(effects.committed.handles, effects.committed.first_index):
-                if handle is not None:
-                    self._settle(name, handle, Done(index))
+            self._apply(name, effects.committed)
         for reads in effects.reads:
             assert reads.read_index <= len(machine.applied), "a read at an index that is not applied yet"
             for handle in reads.handles:
                 fresh = handle in self.stale or reads.read_index >= self.asked[handle]
                 assert fresh, f"the read {handle} misses entries committed before it"
-                self._settle(name, handle, Read(reads.read_index))
+                self.answer(name, handle, Read(reads.read_index))
         for settled in effects.settled:
-            self._settle(name, settled.handle, settled.answer)
+            self.answer(name, settled.handle, settled.answer)
         assert machine.applied == self.invariants.committed[: len(machine.applied)], f"{name} has applied other entries"
+
+    def _apply(self, name: ServerId, committed: Committed) -> None:
+        applied = self.machines[name].applied
+        for row, entry in enumerate(committed.entries):
+            applied.append(entry)
+            self.on_applied(name, len(applied), entry)
+            if committed.handles and committed.handles[row] is not None:
+                self.answer(name, committed.handles[row], Done(len(applied)))
+
+    def on_applied(self, name: ServerId, index: int, entry: Entry) -> None:
+        """Called when a server has applied an entry, before its client gets the answer."""
 
     def commands(self, name: ServerId) -> list[str]:
         """The commands that a server has applied, in order."""
