@@ -7,15 +7,15 @@ the `data` in the state of a server, steps with a `client` that sends a request 
 
 import json
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from io import StringIO
 from typing import Any, Final
+from unittest.mock import patch
 
 from tfraft.core.configuration import ServerId
 from tfraft.core.requests import Answer, AnswerStatus, ClientQuery, ClientRequest, NodeRequest
 from tfraft.core.state import Role
 from tfraft.learn.lessons.cluster import data_of
-from tfraft.learn.museum.exhibit import Patch, apply_patches
 from tfraft.learn.museum.script import BugScript, quiet_plan
 from tfraft.learn.museum.scripted_cluster import ScriptedCluster, ScriptedRequest
 from tfraft.store import codec
@@ -121,7 +121,7 @@ class Stage(ScriptedCluster):
         assert sent.answer is not None
         return _shown(sent.answer)
 
-    def _record(self, text: str) -> None:
+    def tell(self, text: str) -> None:
         """Leave out the captions of scripts."""
 
     def _set_election_timeout(self, host: SimulatedHost, number: int) -> None:
@@ -174,5 +174,7 @@ def _silent_checks() -> Iterator[None]:
 
         return call
 
-    with apply_patches([Patch(owner, name, silent(getattr(owner, name))) for owner, name in _CHECKS]):
+    with ExitStack() as patches:
+        for owner, name in _CHECKS:
+            patches.enter_context(patch.object(owner, name, silent(getattr(owner, name))))
         yield

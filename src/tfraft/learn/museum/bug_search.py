@@ -4,8 +4,9 @@ import sys
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import Final
+from unittest.mock import patch
 
-from tfraft.learn.museum.exhibit import Exhibit, Patch, apply_patches
+from tfraft.learn.museum.exhibit import Exhibit
 from tfraft.learn.museum.registry import EXHIBITS
 from tfraft.learn.museum.scripted_cluster import StoryLine
 from tfraft.learn.museum.staging import play_own_scene
@@ -140,5 +141,5 @@ def recorded_events() -> Iterator[list[StoryLine]]:
             lines.append(StoryLine(self._loop.now, event.text, event.section))
         original_on_event(self, event)
 
-    with apply_patches([Patch(SimulatedHost, "_on_event", record_and_handle)]):
+    with patch.object(SimulatedHost, "_on_event", record_and_handle):
         yield lines

@@ -1,10 +1,10 @@
 """Queues in the simulator: each job is taken once and none is lost, while leaders and servers fail."""
 
 from dataclasses import replace
+from unittest.mock import patch
 
 import pytest
 
-from tfraft.learn.museum.exhibit import Patch, apply_patches
 from tfraft.resp.gateway.write_session import WriteSession
 from tfraft.store.state.deliveries import Deliveries
 from tfraft.testing.simulator.clients.queue_clients import AT_MOST_ONCE, DELETED, Confirmation, Job, Jobs
@@ -61,19 +61,19 @@ def retried_write_with_a_new_sequence_number():
         pending.in_session = None
         return request_for(self, pending)
 
-    return Patch(WriteSession, "request_for", request_with_new_number)
+    return patch.object(WriteSession, "request_for", request_with_new_number)
 
 
 @pytest.mark.slow
 def test_simulator_finds_a_bug_that_loses_jobs():
-    with apply_patches([retried_write_with_a_new_sequence_number()]):
+    with retried_write_with_a_new_sequence_number():
         found = (run_plan(plan_of(seed), Trace()).violation for seed in range(SEEDS))
         assert any(violation is not None for violation in found)
 
 
 @pytest.mark.slow
 def test_simulator_finds_a_bug_that_revives_a_deleted_queue():
-    with apply_patches([Patch(Deliveries, "forget_key", lambda self, place: None)]):
+    with patch.object(Deliveries, "forget_key", lambda self, place: None):
         # About one seed in ten finds it.
         found = (run_plan(plan_of(seed), Trace()).violation for seed in range(3 * SEEDS))
         assert any("what was deleted stays deleted" in str(violation) for violation in found)
@@ -83,7 +83,7 @@ def test_simulator_finds_a_bug_that_revives_a_deleted_queue():
 @pytest.mark.parametrize("seed", range(3))
 def test_clean_shutdowns_cause_no_duplicates(seed):
     plan = replace(plan_of(seed), fault_every_s={FaultKind.STOP: 4.0})
-    with apply_patches([Patch(Confirmation, "may_be_late", lambda self: False)]):
+    with patch.object(Confirmation, "may_be_late", lambda self: False):
         assert run_plan(plan, Trace()).violation is None
 
 
