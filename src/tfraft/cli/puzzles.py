@@ -11,7 +11,7 @@ from tfraft.errors import SettingError
 from tfraft.learn.lessons.dashboard import PuzzlesPageServer
 from tfraft.learn.puzzles.board import board_of
 from tfraft.learn.puzzles.game import address_of, fields_of, game_of
-from tfraft.learn.puzzles.scene_text import SceneText
+from tfraft.learn.puzzles.scene_text import PAUSE, SceneText
 from tfraft.support.system import loops
 from tfraft.testing.scenes.player import Player
 
@@ -30,12 +30,12 @@ def serve_page(bug: str, text: str | None) -> ExitCode:
 
 
 def judge(link: str, say: Callable[[str], None]) -> ExitCode:
-    """Play what the page shows for this link, and end with whether that wins its puzzle."""
+    """Play all moves of a link, and end with whether they win its puzzle."""
     fields = fields_of(link)
     game = game_of(fields)
     if game.puzzle is None or "scene" not in fields:
         raise SettingError("this is no link to a game of a puzzle", remedy='press "Copy link", and put it in quotes')
-    board = board_of(fields)
+    board = board_of({**fields, "scene": fields["scene"].replace(PAUSE, "")})  # The student may have pressed Undo.
     if board.verdict.kind == "error":
         raise SettingError(board.verdict.sentence)
     Player(say, bug=game.activated).play(board.played.splitlines())

@@ -199,10 +199,9 @@ def test_teachers_command_in_the_guide_finds_a_win(scene):
     ("link", "reason"),
     [
         (WON.replace("query", "%23+query"), "No harm is done."),
-        (WON.replace("query", "%23+------+paused+here+------%0Aquery"), "No harm is done."),
         (WON.replace("s3%0Aelect", "s3+s4%0Aelect"), "does not begin as the puzzle does."),
     ],
-    ids=["no harm", "paused", "another cluster"],
+    ids=["no harm", "another cluster"],
 )
 def test_link_that_does_not_win_is_judged_with_the_reason(scene, link, reason):
     code, output, _ = scene("--judge", link)
@@ -213,3 +212,7 @@ def test_link_that_does_not_win_is_judged_with_the_reason(scene, link, reason):
 @pytest.mark.parametrize("link", [WON.partition("&")[0], "https://example.org/", WON.replace("elect", "eject")])
 def test_link_that_is_cut_off_or_wrong_is_refused(scene, link):
     assert scene("--judge", link)[:2] == (2, "")
+
+
+def test_win_behind_the_pause_counts(scene):
+    assert scene("--judge", WON.replace("query", "%23+------+paused+here+------%0Aquery"))[0] == 0

@@ -10,6 +10,8 @@ from tests.support.project import ROOT
 from tests.support.systems import TAKES_SECONDS
 from tfraft.learn.lessons.bug_stories import STORIES, trace_of_story
 from tfraft.learn.lessons.stage import UntrueError
+from tfraft.learn.puzzles.puzzle import PUZZLES
+from tfraft.learn.scenes import bugs_with_scene
 from tfraft.testing.simulator.violation import Violation
 
 pytestmark = TAKES_SECONDS
@@ -22,6 +24,17 @@ def test_each_lesson_has_a_story():
     )
     assert re.findall(r'bug: "(.*)"', guide) == list(STORIES)
     assert len(STORIES) == len(LESSONS)
+
+
+def test_each_lesson_links_to_a_puzzle_or_else_to_the_scene_of_a_bug():
+    guide = "".join(path.read_text("utf-8") for path in (ROOT / "src/tfraft/learn/lessons/tab/guide").glob("*.js"))
+    links = re.findall(r'    (puzzle|scene): "(.*)"', guide)
+    assert len(links) == len(LESSONS)
+    assert [name for kind, name in links if name not in (PUZZLES if kind == "puzzle" else bugs_with_scene())] == []
+
+
+def test_story_has_no_captions_of_the_museums_scripts():
+    assert "the network is partitioned" not in trace_of_story("a-vote-that-comes-twice-counts-twice")
 
 
 @pytest.mark.parametrize("name", STORIES)

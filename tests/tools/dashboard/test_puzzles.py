@@ -7,7 +7,7 @@ import sys
 import pytest
 from playwright.async_api import expect
 
-from tests.learn.puzzles.solutions import SOLUTIONS
+from tests.learn.puzzles.solutions import SOLUTIONS, after
 from tests.tools.dashboard.chromium import DESK, PHONE, browsing, run
 from tests.tools.dashboard.engines import visit, wait_for
 from tests.tools.dashboard.test_tab import LIMIT_S, START_MS
@@ -137,6 +137,24 @@ def test_show_me_keeps_the_game_and_wins_nothing(on_page):
     on_page(f"#bug={FIRST}", story)
 
 
+def test_stepping_through_a_friends_win_and_going_on_from_it_keeps_the_own_game(on_page):
+    friends = address_of(bug=TWO_VOTES, scene=after(SOLUTIONS[TWO_VOTES], bug=TWO_VOTES).text)
+
+    async def story(page):
+        await click(page, "crash s3")
+        await page.goto(page.url.partition("#")[0] + friends)
+        await at_move(page, 6)
+        for label, number in [("Undo", 5), ("Next", 6), ("Undo", 5)]:
+            await press(page, label)
+            await at_move(page, number)
+        await click(page, "crash s1")
+        await page.get_by_role("link", name="All puzzles").click()
+        await page.locator("[data-progress=started]").click()
+        await expect(page.locator("#text")).to_have_value(re.compile(r"s3\ncrash s3\n$"))
+
+    on_page(f"#bug={TWO_VOTES}", story)
+
+
 def test_undo_after_a_typo_deletes_no_line_and_ctrl_z_doubles_none(on_page):
     async def story(page):
         await page.locator("#text").focus()
@@ -175,7 +193,7 @@ def test_hint_says_what_to_try_and_the_edit_is_shown(on_page):
     async def story(page):
         await page.get_by_text("A hint").click()
         await expect(page.get_by_text("Let two servers time out")).to_be_visible()
-        await page.get_by_text("The edit of the source").click()
+        await page.get_by_text("What was changed in the code").click()
         await expect(page.get_by_text("- and raft.voted_for in")).to_be_visible()
 
     on_page(f"#bug={TWO_VOTES}", story)

@@ -73,7 +73,7 @@ def board_of(fields: Mapping[str, str]) -> Board:
     with game.activated():
         played = replay(text)
         _draw(board, played)
-    board.is_ours = game.ours is not None and text.commands() == game.ours.commands() and _has_comments(text)
+    board.is_ours = game.ours is not None and text.commands() == game.ours.commands()
     board.move = text.count_moves(played.end)
     board.position = f"Move {board.move}" + (f" of {len(text.moves)}" if board.move < len(text.moves) else "")
     board.played = text.up_to(played.end)
@@ -83,11 +83,6 @@ def board_of(fields: Mapping[str, str]) -> Board:
         board.caption = text.comment_on(text.end_of(board.move - 1), played.end)
     board.verdict = _verdict(game, text, played, is_ours=board.is_ours)
     return board
-
-
-def _has_comments(text: SceneText) -> bool:
-    """A player may find our very moves, but clicks add no comments."""
-    return bool(text.comment_on(text.end_of(0), len(text.lines)))
 
 
 def _draw(board: Board, played: Replay) -> None:
@@ -113,6 +108,7 @@ def _texts(game: Game, text: SceneText, played: Replay) -> dict[str, str]:
         texts["next"] = text.paused_after(count + 1)
     if game.puzzle:
         texts["show"] = game.opening(shows_ours=True)
+    if game.puzzle or game.ours is None:
         texts["new"] = game.opening(shows_ours=False)
     return texts
 
@@ -137,9 +133,10 @@ def _verdict(game: Game, text: SceneText, played: Replay, *, is_ours: bool) -> V
     if played.arena is None:
         return Verdict("error", "This scene starts no servers. Begin it with a line such as: cluster s1 s2 s3")
     if played.arena.departure:
-        if played.rule_broken_at == text.count_moves(played.end):
-            return Verdict("broken", f"A rule is broken, but no harm is done yet: {played.arena.departure.sentence}.")
-        return Verdict("broken")
+        if played.rule_broken_at != text.count_moves(played.end):
+            return Verdict("broken")
+        facts = "A correct Raft would never get here" if game.puzzle else played.arena.departure.sentence
+        return Verdict("broken", f"A rule is broken, but no harm is done yet. {facts}.")
     return Verdict()
 
 

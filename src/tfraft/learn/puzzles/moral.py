@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator
+from typing import Final
 
 from tfraft.core.messages import AppendEntriesReply
 from tfraft.core.state import Role
@@ -14,7 +15,14 @@ from tfraft.testing.scenes.comparison import Difference
 from tfraft.testing.scenes.effect import Answered, Changed, Sent
 from tfraft.testing.scenes.player import Player
 
-_PAST = {"has": "had", "is": "was", "ends at": "ended with entry", "its own at": "and its own with entry"}
+_PAST: Final = {
+    "has": "had",
+    "is": "was",
+    "ends at 0 of term 0, its own at": "was empty, and its own ended with entry",
+    "ends at": "ended with entry",
+    "its own at": "and its own with entry",
+}
+"""Turns the reason for a refusal into the past."""
 
 
 def moral_of(game: Game, text: SceneText, end: int, judge: Judge) -> str:
@@ -33,7 +41,7 @@ def moral_of(game: Game, text: SceneText, end: int, judge: Judge) -> str:
     action, reason = _instead(player.difference, judge)
     reason = reason or (game.puzzle.since if game.puzzle else "")
     beginning = "With the rule" if game.puzzle else "Without the bug"
-    return f"{beginning}, {action} at move {move}" + (f", since {reason}." if reason else ".")
+    return f"{beginning}, {action} at move {move}{reason and f', since {reason}'}. That is the first difference."
 
 
 def _instead(difference: Difference, judge: Judge) -> tuple[str, str]:
@@ -69,8 +77,8 @@ def _change(wrong: Changed) -> str:
     before, after = wrong.before, wrong.after
     if after.role is not before.role:
         return "become the leader with those votes" if after.role is Role.LEADER else f"become a {after.role.value}"
-    if after.commit_index > before.commit_index:
-        return f"committed entry {after.commit_index}"
     if after.last_index > before.last_index:
         return f"appended entry {after.last_index}"
+    if after.commit_index > before.commit_index:
+        return f"committed entry {after.commit_index}"
     return "changed like that"

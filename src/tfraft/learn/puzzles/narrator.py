@@ -80,7 +80,7 @@ class Narrator(TracedArena, StoreArena):
 
     def remark(self, packet: Packet, remark: str) -> None:
         if self._is_telling:
-            self._tell(f"{_named(packet)}: {remark}")
+            self._tell(f"{_named(packet)}: {remark.replace('a late copy', 'a copy arrives')}")
 
     def on_lost(self, packet: Packet, reason: str) -> None:
         if self._is_telling:

@@ -28,9 +28,12 @@ _LOSSES: Final = (HarmKind.LOST_WRITE, HarmKind.LOST_ENTRY)
 FALSE_OK: Final = Goal("Get an OK for a write that is not committed.", (HarmKind.UNTRUE_ANSWER,))
 STALE_READ: Final = Goal("First get an OK for a write. Then get a read that misses it.", (HarmKind.STALE_READ,))
 TWO_LEADERS: Final = Goal("Get two leaders in the same term.", (HarmKind.TWO_LEADERS,))
-BAD_LEADER: Final = Goal("First get an entry committed. Then get a server elected that lacks it.", _LOSSES)
+BAD_LEADER: Final = Goal(
+    "First get an entry committed. Then get a server that lacks it elected in a later term.", _LOSSES
+)
 LOST_ENTRY: Final = Goal(
-    "First get an entry committed. Then get a server to commit another one at that index, or to be elected without it.",
+    "First get an entry committed. Then get a server to apply another one in its place, or to win a later term "
+    "without it.",
     _LOSSES,
 )
 
@@ -62,7 +65,8 @@ PUZZLES: Final = {
     "any-log-is-good-enough": Puzzle(
         rule="A server votes only for a candidate whose log is at least as up-to-date as its own.",
         goal=BAD_LEADER,
-        hint="Cut a follower off while the others commit a write. Heal the network, and let that follower time out.",
+        hint="Elect a leader. Cut a follower off while the others commit a write. Heal the network, and let that "
+        "follower time out.",
         since="the candidate's log was behind its own",
     ),
     "votes-of-an-older-term-are-counted": Puzzle(
@@ -96,17 +100,17 @@ PUZZLES: Final = {
     "the-entry-before-is-not-checked": Puzzle(
         rule="A follower takes entries only if the entry before them has the same term as in the leader's log.",
         goal=LOST_ENTRY,
-        hint="Entry 2 of s3 differs from that of the others. Elect s1, and let it commit an entry behind it. "
-        "A heartbeat then tells s3 what is committed.",
+        hint="Entry 2 of s3 differs from that of the others. Elect s1, and let it commit its no-op as entry 3. "
+        "A heartbeat then tells s3 what is committed, and so what to apply.",
         since="its own entry before them had another term",
     ),
     "a-change-needs-no-entry-of-the-term": Puzzle(
         rule="A leader changes the members only after it has committed an entry of its own term.",
         goal=LOST_ENTRY,
-        hint="A server uses new members as soon as they are in its own log. Cut a leader off, and let it remove a "
-        "server (under “More”). Then let a second leader remove another one, while its no-op has reached only one "
-        "follower. Now each leader needs only one other server.",
-        since="it had not yet committed an entry of its own term",
+        hint="A server uses new members as soon as they are in its own log. Elect s1, cut it off, and let it remove s2 "
+        "(under “More”). Elect s2, but cut s4 off before it gets the no-op. Let s2 remove s1, and commit that with s3. "
+        "Then crash s2, heal the network, and get s1 elected again by s4.",
+        since="that entry changes the members, and it had not yet committed an entry of its own term",
     ),
     "entries-of-older-terms-are-committed-by-counting": Puzzle(
         rule="A leader counts the copies only of entries from its own term. Older entries are committed with those.",

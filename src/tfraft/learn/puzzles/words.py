@@ -1,6 +1,7 @@
 """Messages, entries and answers in words that need no legend."""
 
 from collections.abc import Iterable
+from typing import Final
 
 from tfraft.core.configuration import Configuration
 from tfraft.core.early_replies import is_early
@@ -20,7 +21,7 @@ from tfraft.testing.lab.lab import Done, Outcome, Read
 from tfraft.testing.scenes.notation import message_text
 from tfraft.testing.scenes.sessions import name_of, reply_at
 
-MAX_SEEN_WRITES = 8
+MAX_SEEN_WRITES: Final = 8
 
 
 def listed(words: Iterable[str]) -> str:

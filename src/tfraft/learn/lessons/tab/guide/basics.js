@@ -406,7 +406,7 @@ So a leader counts copies only for entries of its own term. When one of them is 
   },
   {
     summary: "What survives a power failure, and why it has to.",
-    puzzle: "a-vote-is-not-saved",
+    scene: "a-vote-is-not-saved",
     prepare: (lab) => lab.execute("SET a 1"),
     steps: [
       {
@@ -465,7 +465,7 @@ So it saves three things to disk before it sends a reply that depends on them: i
   },
   {
     summary: "Timing decides who leads and what gets committed, but never undoes a commit.",
-    puzzle: "election-timeouts-are-all-alike",
+    scene: "election-timeouts-are-all-alike",
     further: {
       text: "How much randomness is enough? The notebook `examples/elections.ipynb` measures thousands of elections.",
       label: "See its results",

@@ -7,7 +7,7 @@ import { apart, choices, listed, right, without, wrong } from "./steps.js";
 export const EXTENSIONS = [
   {
     summary: "Changing the leader without waiting for a timeout.",
-    puzzle: "a-transfer-is-answered-when-it-begins",
+    scene: "a-transfer-is-answered-when-it-begins",
     steps: [
       {
         text: `If a leader just stops, the others notice only after an election timeout, and clients have to wait. A leader that stops on purpose, say for an upgrade, can do better.
@@ -147,7 +147,7 @@ So only **one** server is added or removed at a time: every majority of the old 
   },
   {
     summary: "How PreVote protects a working leader.",
-    puzzle: "a-leader-that-is-heard-is-not-protected",
+    scene: "a-leader-that-is-heard-is-not-protected",
     steps: [
       {
         text: `A server that is cut off gets no heartbeats. In the basic Raft of lessons 1 to 6, it starts one election after another, each with a higher term. On its return, that term forces a perfectly good leader to step down.
@@ -203,7 +203,7 @@ Two rules prevent this. With **PreVote**, a server first asks whether it would w
   },
   {
     summary: "Discarding old entries, and catching up without them.",
-    puzzle: "a-snapshot-goes-backwards",
+    scene: "a-snapshot-goes-backwards",
     prepare: async (lab) => {
       await lab.act("kill", lab.now.followers[0]);
       await lab.execute("SET a 1", "SET a 2");
@@ -264,7 +264,7 @@ In this cluster, one server crashes, and a client then sends \`SET a 1\` and \`S
   },
   {
     summary: "Why a client can safely repeat a request.",
-    puzzle: "a-response-is-not-stored",
+    scene: "a-response-is-not-stored",
     prepare: (lab) => lab.execute("SET visits 0"),
     steps: [
       {

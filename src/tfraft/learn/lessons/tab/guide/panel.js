@@ -41,8 +41,9 @@ function furtherReading({ further }) {
 }
 
 /** @param {import("./steps.js").Lesson} lesson */
-function offerOfPuzzle({ puzzle }) {
-  const link = make("a", { href: `${addressOf("Puzzles")}#bug=${puzzle}` }, "Break Raft yourself");
+function offerOfPuzzle({ puzzle, scene }) {
+  const label = puzzle ? "Break Raft yourself" : "Step through such a bug";
+  const link = make("a", { href: `${addressOf("Puzzles")}#bug=${puzzle ?? scene}` }, label);
   return make("p", {}, link, ", message by message.");
 }
 

@@ -29,7 +29,8 @@ import { make } from "../../view/dom.js";
  *
  * @typedef {object} Lesson
  * @property {string} summary  For the list of lessons.
- * @property {string} [puzzle]  The bug that its last step links to, on the page of the puzzles.
+ * @property {string} [puzzle]  The puzzle that its last step links to.
+ * @property {string} [scene]  Or else a bug, whose scene opens on the page of the puzzles.
  * @property {boolean} [isBasic]  Whether its cluster runs Raft as in the paper, see `basic_raft.py`.
  * @property {number} [nodes]  Three by default.
  * @property {{text: string, label: string, page: string}} [further]  A tip below the last step, with a page of the manual.

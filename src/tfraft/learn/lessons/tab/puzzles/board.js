@@ -10,14 +10,18 @@
  *   servers: Server[], moves: Move[], requests: string[]}} Board
  */
 
-import { byId, make } from "../../view/dom.js";
+import { byId, change, make } from "../../view/dom.js";
 import { buttons, row } from "./picture.js";
 
 /** @param {unknown} part @returns {part is Element} */
 const isElement = (part) => part instanceof Element;
 
-/** @param {Board} board @param {Board | null} before  The board that is shown now, if it belongs to the same game. */
-export function showBoard(board, before) {
+/**
+ * @param {Board} board
+ * @param {Board | null} before  The board that is shown now, if it belongs to the same game.
+ * @param {boolean} isOwn  Whether this is the player's own game.
+ */
+export function showBoard(board, before, isOwn) {
   const focused = /** @type {HTMLElement | null} */ (document.activeElement);
   const server = focused?.closest(".server")?.ariaLabel;
   if (!before || board.intro !== before.intro) showCard(board);
@@ -25,7 +29,8 @@ export function showBoard(board, before) {
   byId("all").replaceChildren(...buttons(board.moves));
   byId("requests").replaceChildren(...board.requests.map((text) => make("li", {}, text)));
   showNews(board);
-  showSteps(board);
+  showSteps(board, isOwn);
+  change(byId("instruction"), "hidden", !board.servers.some(({ moves }) => moves.length) || board.is_ours);
   if (focused && !focused.isConnected) refocus(focused, server);
 }
 
@@ -42,7 +47,7 @@ function showCard({ card, intro }) {
     goal && make("p", { class: "goal" }, `Your goal: ${goal}`),
     intro && make("blockquote", {}, intro),
     hint && fold("A hint", make("p", {}, hint)),
-    diff.length > 0 && fold("The edit of the source", make("pre", {}, diff.join("\n"))),
+    diff.length > 0 && fold("What was changed in the code", make("pre", {}, diff.join("\n"))),
   ];
   byId("card").replaceChildren(...parts.filter(isElement));
 }
@@ -62,13 +67,14 @@ function showNews({ caption, story, verdict, card, move, texts }) {
   byId("news").scrollTop = 0;
 }
 
-/** @param {Board} board */
-function showSteps({ texts, position, is_ours: isOurs }) {
+/** @param {Board} board @param {boolean} isOwn */
+function showSteps({ texts, position }, isOwn) {
   /** A button that leads to another text. @param {string} name @param {string} label @param {string} [key] */
   const jump = (name, label, key) =>
     make("button", { "data-text": name, "data-key": key, disabled: !(name in texts) }, label);
   const steps = [jump("undo", "Undo", "u"), jump("next", "Next", "n"), make("span", { class: "hint" }, position)];
-  if (texts.show) steps.push(isOurs ? jump("new", "My game") : jump("show", "Show me"));
+  if (texts.new && !isOwn) steps.push(jump("new", "My game"));
+  else if (texts.show) steps.push(jump("show", "Show me"));
   byId("steps").replaceChildren(...steps);
   byId("tools").replaceChildren(jump("start", "Undo all"), make("button", { id: "copy" }, "Copy link"));
 }

@@ -15,8 +15,8 @@ const editor = new Editor(play);
 let board = null;
 let shownGame = "";
 let isBusy = false;
-/** The text that the player has last made, as opposed to one from a link. @type {string | null} */
-let ownScene = null;
+/** Whether the text comes from the player's own game, and not from a link or from "Show me". Only that is saved. */
+let isOwn = false;
 
 const fields = () => new URLSearchParams(location.hash.slice(1));
 
@@ -32,16 +32,16 @@ function putInAddress(scene) {
 
 /** @param {string} scene */
 function play(scene) {
-  ownScene = scene;
   putInAddress(scene);
   void refresh();
 }
 
 /** Show what a new address asks for. One that names only a game continues it. */
 function open() {
-  const saved = game() && fields().size === 1 ? savedScene(game()) : null;
-  ownScene = saved;
-  if (saved !== null) putInAddress(saved);
+  const saved = game() ? savedScene(game()) : null;
+  const namesOnlyGame = Boolean(game()) && fields().size === 1;
+  if (namesOnlyGame && saved !== null) putInAddress(saved);
+  isOwn = namesOnlyGame || (saved !== null && fields().get("scene") === saved);
   const isList = !game() && !fields().has("scene");
   change(byId("list"), "hidden", !isList);
   change(byId("board"), "hidden", true);
@@ -88,13 +88,13 @@ function show(answer) {
   board = answer;
   shownGame = game();
   change(byId("board"), "hidden", false);
-  showBoard(board, before);
+  showBoard(board, before, isOwn);
   editor.show(board.text, board.played);
   if (!before) {
     byId("board").focus({ preventScroll: true });
     scrollTo(0, 0);
   }
-  if (board.text !== ownScene || board.is_ours || !shownGame) return;
+  if (!isOwn || !board.texts.new || !fields().has("scene")) return;
   saveScene(shownGame, board.text);
   if (board.verdict.kind === "won") markWon(shownGame);
 }
@@ -111,6 +111,7 @@ byId("board").addEventListener("click", (/** @type {MouseEvent} */ event) => {
   // Such a click would belong to the old picture, or hit the message that has taken the place of the first.
   if (!button || editor.finishTyping() || isBusy || (event.detail > 1 && button.closest(".inbox"))) return;
   const { line, text } = button.dataset;
+  if (text === "new" || text === "show") isOwn = text === "new";
   if (line) play(`${board.played}${line}\n`);
   else if (text === "new") play(savedScene(game()) ?? board.texts.new);
   else if (text) play(board.texts[text]);
