@@ -1,10 +1,10 @@
 """The model of session expiry (§6.3), which also checks that all servers use the same time."""
 
 from dataclasses import replace
+from unittest.mock import patch
 
 import pytest
 
-from tfraft.learn.museum.exhibit import Patch, apply_patches
 from tfraft.store.envelope import CommandEnvelope, Registration
 from tfraft.store.session import Outcome, OutcomeKind
 from tfraft.store.sessions import Sessions
@@ -69,7 +69,7 @@ def with_timeout(timeout_ms):
             session.timeout_ms = timeout_ms
         advance(sessions, time_ms)
 
-    return Patch(Sessions, "_advance", advance_with_timeout)
+    return patch.object(Sessions, "_advance", advance_with_timeout)
 
 
 def sessions_that_end_when_they_are_used():
@@ -87,6 +87,6 @@ def test_random_seeds_detect_sessions_that_end_at_a_wrong_time(bug):
         settings = replace(plan.settings, session_timeout_s=1.0)
         return run_plan(replace(plan, sessions=1.0, settings=settings), Trace()).violation
 
-    with apply_patches([bug()]):
+    with bug():
         rules = (violation.rule for violation in map(violation_of, range(SEEDS)) if violation is not None)
         assert "a session ends when it was not used for its timeout" in rules

@@ -5,8 +5,8 @@ from playwright.async_api import expect
 
 from tests.support.project import SOURCE
 from tests.tools.dashboard.chromium import DESK, PHONE, browsing, run
+from tfraft.learn.lessons.runs import trace_of_bug
 from tfraft.learn.museum.registry import EXHIBITS
-from tfraft.testing.simulator.trace import Trace
 from tfraft.tools.dashboard.page_server import TracePageServer
 
 pytestmark = pytest.mark.process
@@ -18,8 +18,7 @@ STORIES = SOURCE / "tools" / "dashboard" / "static" / "stories"
 @pytest.mark.parametrize(("size", "dark"), [(DESK, False), (PHONE, True)], ids=["desk-light", "phone-dark"])
 def test_trace_of_a_bug_shows_the_partition_and_ends_with_the_violated_rule(tmp_path, size, dark):
     exhibit = EXHIBITS["a-vote-that-comes-twice-counts-twice"]
-    with (tmp_path / "bug.trace").open("w", encoding="utf-8") as file, exhibit.activated():
-        exhibit.script.play([], Trace(file, "museum", exhibit.name))
+    (tmp_path / "bug.trace").write_text(trace_of_bug(exhibit.name), "utf-8")
 
     async def story():
         name = f"broken-rule-{size[0]}"
@@ -27,11 +26,11 @@ def test_trace_of_a_bug_shows_the_partition_and_ends_with_the_violated_rule(tmp_
             TracePageServer(tmp_path / "bug.trace", "127.0.0.1:0") as panel,
             browsing(panel.url, name, size, dark=dark) as page,
         ):
-            await expect(page.locator("#caption")).to_contain_text("the network is partitioned")
-            await expect(page.locator(".link[data-cut]")).to_have_count(6)
+            await expect(page.locator("#caption")).to_contain_text(exhibit.lesson)
             await expect(page.locator(".node[data-violation]")).to_have_count(0)
             await page.get_by_label("Position in the history").fill("1")
-            await expect(page.locator("#caption[data-kind=violation]")).to_contain_text("s1 leads term 1, but only")
+            await expect(page.locator("#caption[data-kind=violation]")).to_contain_text("Term 1 has two leaders")
+            await expect(page.locator(".link[data-cut]")).to_have_count(6)
             await expect(page.locator(".node[data-violation]")).to_have_attribute("data-node", "s1")
             await expect(page.locator("#health")).to_contain_text("s1 violates a rule")
             await expect(page.locator("#health .dot[data-healthy]")).to_have_count(0)

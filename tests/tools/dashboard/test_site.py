@@ -111,10 +111,20 @@ def test_bug_in_the_gallery_plays_beside_its_description(site):
     async def story():
         async with browsing(f"{site}/museum/", "site-bug", site=site) as page:
             await expect(page.get_by_role("article")).to_have_count(len(EXHIBITS))
-            await page.get_by_role("link", name="Any log is good enough").click()
-            await expect(page.locator("#guide")).to_contain_text("Voters do not compare logs", timeout=START_MS)
-            await expect(page.locator("#caption")).to_contain_text("the network is partitioned")
+            await page.get_by_role("link", name="A directory is not synced").click()
+            await expect(page.locator("#guide")).to_contain_text("its directory entry is not", timeout=START_MS)
+            await expect(page.locator("#caption")).to_contain_text("The bug: A directory is not synced")
             await look(page, "bug")
+
+    run(story(), limit_s=LIMIT_S)
+
+
+@of_the_built_site
+def test_bug_with_a_scene_plays_on_the_page_of_the_puzzles(site):
+    async def story():
+        async with browsing(f"{site}/museum/", "site-scene", site=site) as page:
+            await page.get_by_role("link", name="Any log is good enough").click()
+            await expect(page.locator("#steps .hint")).to_have_text("Move 0 of 8", timeout=START_MS)
 
     run(story(), limit_s=LIMIT_S)
 

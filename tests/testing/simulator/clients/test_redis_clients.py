@@ -2,10 +2,10 @@
 violations are detected."""
 
 from dataclasses import replace
+from unittest.mock import patch
 
 import pytest
 
-from tfraft.learn.museum.exhibit import Patch, apply_patches
 from tfraft.resp.gateway import write_batcher
 from tfraft.resp.gateway.applied_waits import AppliedWaits
 from tfraft.resp.gateway.write_session import WriteSession
@@ -41,11 +41,11 @@ def plan_of(seed):
 
 
 def ignored_watched_keys():
-    return Patch(transaction_commands, "_is_unchanged", lambda database, key, version: True)
+    return patch.object(transaction_commands, "_is_unchanged", lambda database, key, version: True)
 
 
 def reversed_write_batches():
-    return Patch(write_batcher, "join_commands", lambda commands: batch_format.join_commands(commands[::-1]))
+    return patch.object(write_batcher, "join_commands", lambda commands: batch_format.join_commands(commands[::-1]))
 
 
 def retried_write_with_a_new_sequence_number():
@@ -55,11 +55,11 @@ def retried_write_with_a_new_sequence_number():
         pending.in_session = None
         return request_for(self, pending)
 
-    return Patch(WriteSession, "request_for", request_with_new_number)
+    return patch.object(WriteSession, "request_for", request_with_new_number)
 
 
 def reply_before_its_invalidation():
-    return Patch(AppliedWaits, "add", lambda self, index, on_end: self._loop.call_soon(on_end, True))
+    return patch.object(AppliedWaits, "add", lambda self, index, on_end: self._loop.call_soon(on_end, True))
 
 
 @pytest.mark.parametrize("seed", range(4))
@@ -77,7 +77,7 @@ def test_replies_to_redis_clients_are_linearizable(seed):
     ],
 )
 def test_replies_to_redis_clients_reveal_a_bug(bug):
-    with apply_patches([bug()]):
+    with bug():
         found = (run_plan(plan_of(seed), Trace()).violation for seed in range(SEEDS))
         assert any(violation is not None for violation in found)
 
