@@ -11,7 +11,7 @@
  */
 
 import { byId, change, make } from "../../view/dom.js";
-import { buttons, row } from "./picture.js";
+import { buttons, showServers } from "./picture.js";
 
 /** @param {unknown} part @returns {part is Element} */
 const isElement = (part) => part instanceof Element;
@@ -25,7 +25,7 @@ export function showBoard(board, before, isOwn) {
   const focused = /** @type {HTMLElement | null} */ (document.activeElement);
   const server = focused?.closest(".server")?.ariaLabel;
   if (!before || board.intro !== before.intro) showCard(board);
-  byId("servers").replaceChildren(...board.servers.map((one, place) => row(one, before?.servers[place])));
+  showServers(byId("servers"), board.servers);
   byId("all").replaceChildren(...buttons(board.moves));
   byId("requests").replaceChildren(...board.requests.map((text) => make("li", {}, text)));
   showNews(board);
@@ -64,7 +64,7 @@ function showNews({ caption, story, verdict, card, move, texts }) {
     !move && !kind && make("p", {}, texts.next ? "Press Next, or make a move of your own." : "Make your first move."),
   ];
   byId("news").replaceChildren(...parts.filter(isElement));
-  byId("news").scrollTop = 0;
+  requestAnimationFrame(() => (byId("news").scrollTop = 0));
 }
 
 /** @param {Board} board @param {boolean} isOwn */

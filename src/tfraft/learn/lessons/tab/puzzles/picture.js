@@ -8,7 +8,7 @@
  */
 
 import { hueOf } from "../../text/format.js";
-import { make } from "../../view/dom.js";
+import { arrange, change, make } from "../../view/dom.js";
 
 /** The attributes of a button that makes a move. The page listens for all of them. @param {Move} [move] */
 const attributesOf = (move) => ({ "data-line": move?.line, "data-key": move?.key || null, title: move?.line });
@@ -33,30 +33,43 @@ function cell({ index, term, text, state }) {
   return make("span", attributes, make("small", {}, `entry ${index}`), make("small", {}, `term ${term}`), text);
 }
 
-/** @param {Letter} letter @param {string} receiver @param {boolean} isNew */
-function envelope({ sender, term, title, detail, entries, moves }, receiver, isNew) {
+/** @param {Letter} letter @param {string} receiver */
+function envelope({ sender, term, title, detail, entries, moves }, receiver) {
   const [first, ...others] = moves;
   const about = `${title} from ${sender} to ${receiver}, term ${term}`;
   const words = make("span", {}, make("b", {}, title), ` from ${sender}, term ${term}`, make("small", {}, detail));
   const attributes = { class: "letter", ...attributesOf(first), disabled: !first, "data-hue": hueOf(term) };
   const main = make("button", attributes, make("i", {}, first?.label), words, ...entries.map(cell));
   main.ariaLabel = [first?.label, `${about}.`, detail].filter(Boolean).join(" ");
-  return make("li", { "data-new": isNew }, main, ...others.map((move) => button(move, about)));
+  return make("li", {}, main, ...others.map((move) => button(move, about)));
 }
 
-/** @param {Server} server @param {Server} [before]  The same server in the last picture. */
-export function row({ name, role, term, facts, faults, log, inbox, moves }, before) {
-  const idOf = (/** @type {Letter} */ letter) => JSON.stringify({ ...letter, moves: [] });
-  const known = new Set(before?.inbox.map(idOf));
-  const letters = inbox.map((letter) => envelope(letter, name, !known.has(idOf(letter))));
+/** Show a row for each server. Messages that are still there keep their elements: there may be dozens.
+ *
+ * @param {Element} place @param {Server[]} servers */
+export function showServers(place, servers) {
+  arrange(place, servers, ({ name }) => name, emptyRow, fillRow);
+}
+
+/** @param {Server} server */
+function emptyRow({ name }) {
+  const inbox = make("ul", { class: "inbox", "aria-label": `Messages to ${name}` });
+  return make("section", { class: "server", "aria-label": `Server ${name}`, tabindex: -1 }, inbox);
+}
+
+/** @param {Element} row @param {Server} server */
+function fillRow(row, { name, role, term, facts, faults, log, inbox, moves }) {
+  const list = /** @type {Element} */ (row.lastElementChild);
+  while (list.previousSibling) list.previousSibling.remove();
+  change(row, "data-role", role);
   const marks = faults.map((fault) => make("mark", {}, fault));
-  return make(
-    "section",
-    { class: "server", "data-role": role, "aria-label": `Server ${name}`, tabindex: -1 },
+  list.before(
     make("span", { class: "badge", "data-hue": hueOf(term) }, name),
     make("p", {}, make("b", {}, role), [` in term ${term}`, ...facts].join(", "), ...marks),
     make("div", { class: "log" }, ...(log.length ? log.map(cell) : [make("span", { class: "hint" }, "empty log")])),
     make("div", { class: "buttons" }, ...buttons(moves, `server ${name}`)),
-    make("ul", { class: "inbox", "aria-label": `Messages to ${name}` }, ...letters),
   );
+  // Without their moves, two messages may be equal.
+  const keyOf = (/** @type {Letter} */ letter) => (letter.moves.length ? JSON.stringify(letter) : letter);
+  arrange(list, inbox, keyOf, (letter) => envelope(letter, name));
 }
