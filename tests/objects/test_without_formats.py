@@ -23,6 +23,8 @@ from tfraft.store import registry
 pytestmark = TAKES_SECONDS
 
 KEY = b"tf-raft:object:Holder"
+ONLY_A_SERIALIZER = "text to JSON as text"
+"""0.15 has described both classes alike. So the changelog says to upgrade with unchanged classes."""
 
 
 def places_of(annotation):
@@ -58,8 +60,9 @@ def test_an_unchanged_class_reads_its_values(change):
     assert deep_facts(value_in(upgraded)) == deep_facts(value)
 
 
-@each_change
-def test_a_changed_class_is_refused(change):
+@pytest.mark.parametrize("name", [name for name in CHANGES if name != ONLY_A_SERIALIZER])
+def test_a_changed_class_is_refused(name):
+    change = CHANGES[name]
     assert "migrate_to_2" in refusal(Holder({"x": dict[str, change.new]}, older=as_of_0_15(holding(change))))
 
 

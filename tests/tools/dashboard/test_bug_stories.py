@@ -34,7 +34,8 @@ def test_each_lesson_links_to_a_puzzle_or_else_to_the_scene_of_a_bug():
 
 
 def test_story_has_no_captions_of_the_museums_scripts():
-    assert "the network is partitioned" not in trace_of_story("a-vote-that-comes-twice-counts-twice")
+    steps = map(json.loads, trace_of_story("a-vote-that-comes-twice-counts-twice").splitlines()[1:])
+    assert [step for step in steps if step["action"] == "Tell" and "partitioned" in step["text"]] == []
 
 
 @pytest.mark.parametrize("name", STORIES)

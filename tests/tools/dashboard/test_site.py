@@ -79,6 +79,7 @@ def test_navigation_bar_leads_through_all_parts(site):
         "Manual": "tf-raft",
         "Course": "Write your own Raft",
         "Museum": "The museum of bugs",
+        "Puzzles": "Puzzles: break Raft",
         "Cluster": "Live cluster",
         "Lessons": "Twelve lessons",
         "Introduction": "Raft in three minutes",
