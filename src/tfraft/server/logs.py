@@ -14,6 +14,7 @@ from typing import Any, Final, TextIO
 
 from tfraft.node.reporting.status import Event, EventKind
 from tfraft.server.config.settings import LogFormat, LogLevel
+from tfraft.support.sentences import shortened
 
 MAX_UNTRUSTED_CHARACTERS: Final = 200
 MAX_LINE_CHARACTERS: Final = 4_000
@@ -23,8 +24,7 @@ _LEVELS = {EventKind.STORAGE_FAILED: logging.ERROR}
 
 def quote_input(text: object) -> str:
     """Input from outside, quoted, shortened, and without characters that control a terminal."""
-    shown = repr(text)
-    return shown if len(shown) <= MAX_UNTRUSTED_CHARACTERS else f"{shown[: MAX_UNTRUSTED_CHARACTERS - 1]}…"
+    return shortened(repr(text), MAX_UNTRUSTED_CHARACTERS)
 
 
 def log_to(stream: TextIO, format_: LogFormat, level: LogLevel, **fields: str) -> None:
@@ -95,4 +95,4 @@ def printable(text: str) -> str:
 
 def truncate(text: str) -> str:
     """`text`, shortened to the maximum length of a line."""
-    return text if len(text) <= MAX_LINE_CHARACTERS else f"{text[: MAX_LINE_CHARACTERS - 1]}…"
+    return shortened(text, MAX_LINE_CHARACTERS)

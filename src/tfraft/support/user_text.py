@@ -18,6 +18,7 @@ from typing import Final
 import webencodings
 
 from tfraft.errors import SettingError
+from tfraft.support.sentences import shortened
 
 UTF16_MARKS: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 
@@ -117,4 +118,4 @@ def without_secrets(text: str, given: str | None = None) -> str:
 def quote(given: object) -> str:
     """The `repr` of input from a user, for a message: without secrets, and shortened."""
     text = repr(without_secrets(given)) if isinstance(given, str) else without_secrets(repr(given))
-    return text if len(text) <= _SHOWN_CHARACTERS else f"{text[: _SHOWN_CHARACTERS - 1]}…"
+    return shortened(text, _SHOWN_CHARACTERS)

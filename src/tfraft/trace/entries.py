@@ -11,6 +11,7 @@ from tfraft.errors import CommandError
 from tfraft.store import codec
 from tfraft.store.envelope import CommandEnvelope, EnvelopeError
 from tfraft.store.transactions import split_commands
+from tfraft.support.sentences import shortened
 
 LONGEST_TEXT: Final = 60
 MAX_TEXTS: Final = 5
@@ -51,7 +52,7 @@ def describe_entry(kind: EntryKind, data: bytes, longest: int = LONGEST_TEXT) ->
             text = f"configuration: {' '.join(Configuration.decode(data).ids)}"
         case _:
             text = "a client's session"
-    return _cut(text, longest)
+    return shortened(text, longest)
 
 
 def _command(data: bytes, longest: int) -> str:
@@ -62,7 +63,7 @@ def _command(data: bytes, longest: int) -> str:
     if not others:
         return _words(first, longest)
     more = f" and {len(others)} more"
-    return _cut(_words(first, longest), longest - len(more)) + more
+    return shortened(_words(first, longest), longest - len(more)) + more
 
 
 def _words(command: bytes, longest: int) -> str:
@@ -99,10 +100,6 @@ def words_to_show(words: list[bytes]) -> list[bytes]:
     for write in writes[1:]:
         shown += [b"and", *write]
     return shown
-
-
-def _cut(text: str, longest: int) -> str:
-    return text if len(text) <= longest else f"{text[: longest - 1]}…"
 
 
 def _word(data: bytes) -> str:

@@ -25,6 +25,7 @@ from tfraft.node.reporting.status import Event, EventKind
 from tfraft.ports import StateMachine
 from tfraft.store import codec
 from tfraft.store.replies import parse
+from tfraft.support.sentences import shortened
 from tfraft.support.system.futures import settle
 from tfraft.tools.dashboard.app import live_app
 from tfraft.tools.dashboard.cluster_view import OwnCluster
@@ -157,8 +158,7 @@ def data_of(store: StateMachine) -> list[str]:
         return parse(store.query(codec.encode(list(words))))
 
     def shown(data: bytes) -> str:
-        text = data[: 4 * SHOWN_CHARACTERS].decode(errors="replace")
-        return text if len(text) <= SHOWN_CHARACTERS else f"{text[: SHOWN_CHARACTERS - 1]}…"
+        return shortened(data[: 4 * SHOWN_CHARACTERS].decode(errors="replace"), SHOWN_CHARACTERS)
 
     keys = sorted(ask(b"KEYS", b"*"))
     lines = []

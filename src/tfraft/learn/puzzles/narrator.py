@@ -7,7 +7,8 @@ from tfraft.core.configuration import ServerId
 from tfraft.core.effects import RequestHandle
 from tfraft.core.messages import Reply
 from tfraft.errors import SettingError
-from tfraft.learn.puzzles.words import listed, message_words, outcome_words, request_words
+from tfraft.learn.puzzles.words import message_words, outcome_words, request_words
+from tfraft.support.sentences import join_names
 from tfraft.testing.lab.lab import Outcome, Packet
 from tfraft.testing.scenes.stage import StoreArena, TracedArena
 from tfraft.trace.step import Step
@@ -96,7 +97,7 @@ class Narrator(TracedArena, StoreArena):
         else:
             self._receivers.clear()
         self._receivers.append(packet.receiver)
-        self._tell(beginning + listed(dict.fromkeys(self._receivers)), _SEND)
+        self._tell(beginning + join_names(dict.fromkeys(self._receivers)), _SEND)
 
     def restart(self, name: ServerId) -> None:
         if self._is_telling:

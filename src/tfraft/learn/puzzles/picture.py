@@ -10,7 +10,8 @@ from tfraft.core.messages import AppendEntries
 from tfraft.core.state import Role
 from tfraft.learn.puzzles.moves import Move, moves_at, moves_of_packet
 from tfraft.learn.puzzles.narrator import Narrator
-from tfraft.learn.puzzles.words import entry_words, listed, message_words, outcome_words, request_words
+from tfraft.learn.puzzles.words import entry_words, message_words, outcome_words, request_words
+from tfraft.support.sentences import join_names
 from tfraft.testing.lab.disk import Machine
 from tfraft.testing.lab.harm import members_of
 from tfraft.testing.lab.lab import Packet
@@ -78,7 +79,7 @@ def _facts(arena: Narrator, name: ServerId) -> Iterator[str]:
     state = machine.raft.state if machine.raft else None
     vote = (state or machine.disk).voted_for
     if state and state.role is Role.CANDIDATE and state.votes_granted:
-        yield f"counts the vote{'s' if len(state.votes_granted) > 1 else ''} of {listed(sorted(state.votes_granted))}"
+        yield f"counts the vote{'s' if len(state.votes_granted) > 1 else ''} of {join_names(sorted(state.votes_granted))}"
     elif vote:
         yield f"voted for {vote}"
     if state is None:
@@ -93,7 +94,7 @@ def _facts(arena: Narrator, name: ServerId) -> Iterator[str]:
 def _faults(arena: Narrator, name: ServerId) -> Iterator[str]:
     others = [other for other in arena.machines if other != name]
     if unreached := [other for other in others if (name, other) in arena.cut]:
-        yield "cut off" if unreached == others else f"cannot reach {listed(unreached)}"
+        yield "cut off" if unreached == others else f"cannot reach {join_names(unreached)}"
     if arena.machines[name].slow_disk:
         yield "slow disk"
     if arena.machines[name].disk.repairing:

@@ -1,6 +1,5 @@
 """Messages, entries and answers in words that need no legend."""
 
-from collections.abc import Iterable
 from typing import Final
 
 from tfraft.core.configuration import Configuration
@@ -16,18 +15,13 @@ from tfraft.core.messages import (
     RequestVoteReply,
 )
 from tfraft.core.requests import AnswerStatus, TransferLeadership
+from tfraft.support.sentences import join_names
 from tfraft.testing.lab.harm import Judge, is_write
 from tfraft.testing.lab.lab import Done, Outcome, Read
 from tfraft.testing.scenes.notation import message_text
 from tfraft.testing.scenes.sessions import name_of, reply_at
 
 MAX_SEEN_WRITES: Final = 8
-
-
-def listed(words: Iterable[str]) -> str:
-    """As in a sentence: `s1, s2 and s3`."""
-    *others, last = words
-    return f"{', '.join(others)} and {last}" if others else last
 
 
 def entry_words(entry: Entry) -> str:
@@ -100,7 +94,7 @@ def outcome_words(outcome: Outcome, judge: Judge) -> str:
             names = [entry_words(entry) for entry in writes[-MAX_SEEN_WRITES:]]
             if len(writes) > len(names):
                 names.insert(0, f"{len(writes) - len(names)} earlier writes")
-            return f"the data contain {listed(names) if names else 'no write'}"
+            return f"the data contain {join_names(names) if names else 'no write'}"
     match outcome.status:
         case AnswerStatus.OK:
             return "OK"

@@ -1,5 +1,6 @@
 """Operations as readable text."""
 
+from tfraft.support.sentences import shortened
 from tfraft.testing.judge.history import NotRecorded, Operation, Reply, Words
 
 _MAX_WORD_LENGTH = 60
@@ -55,5 +56,4 @@ def _line(words: Words) -> str:
 
 
 def _shortened(word: bytes) -> str:
-    text = word.decode(errors="backslashreplace")
-    return text if len(text) <= _MAX_WORD_LENGTH else f"{text[: _MAX_WORD_LENGTH - 1]}…"
+    return shortened(word.decode(errors="backslashreplace"), _MAX_WORD_LENGTH)

@@ -5,9 +5,10 @@ from collections.abc import Iterator
 from tfraft.clusters.health import are_connected, can_arrive
 from tfraft.core.configuration import ServerId
 from tfraft.server.health.setup_problems import certificate_remedy
+from tfraft.support.sentences import join_names
 from tfraft.tools.doctor.diagnosis import Diagnosis, Severity
 from tfraft.tools.doctor.facts import Facts
-from tfraft.tools.doctor.formatting import duration, join_names
+from tfraft.tools.doctor.formatting import duration
 from tfraft.tools.doctor.overload import is_overloaded
 from tfraft.tools.doctor.versions import too_old
 

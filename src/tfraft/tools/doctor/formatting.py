@@ -1,18 +1,13 @@
 """Formats servers, durations and sizes for messages."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 from typing import Final
 
 from tfraft.core.configuration import ServerId
+from tfraft.support.sentences import join_names
 
 _MAX_SHOWN: Final = 999.5
 """With three digits, this and any larger number would be written like 1e+03."""
-
-
-def join_names(servers: Iterable[ServerId]) -> str:
-    """A list of at least one server: n1, n2 and n3."""
-    *most, last = servers
-    return f"{', '.join(most)} and {last}" if most else last
 
 
 def with_verb(servers: Collection[ServerId], singular: str, plural: str) -> str:

@@ -6,9 +6,10 @@ from itertools import chain, combinations
 
 from tfraft.core.configuration import ServerId
 from tfraft.server.health.setup_problems import certificate_remedy
+from tfraft.support.sentences import join_names
 from tfraft.tools.doctor.diagnosis import Diagnosis, Severity
 from tfraft.tools.doctor.facts import Facts
-from tfraft.tools.doctor.formatting import join_names, with_verb
+from tfraft.tools.doctor.formatting import with_verb
 
 
 def held_entries(facts: Facts) -> Iterator[Diagnosis]:

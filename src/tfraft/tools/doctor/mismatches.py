@@ -8,9 +8,10 @@ from tfraft.node.clock import RATE_AHEAD
 from tfraft.server.health.divergence import find_divergence
 from tfraft.server.health.object_problems import object_problems
 from tfraft.server.joining.remedy import SEPARATE_CLUSTERS, TWO_CLUSTERS_REMEDY
+from tfraft.support.sentences import join_names
 from tfraft.tools.doctor.diagnosis import Diagnosis, Severity
 from tfraft.tools.doctor.facts import RECENT_S, Facts, values_of
-from tfraft.tools.doctor.formatting import duration, join_names, with_verb
+from tfraft.tools.doctor.formatting import duration, with_verb
 
 CLOCKS_APART_S: Final = 0.5
 COMPARISON_OVERDUE_S: Final = 3600.0

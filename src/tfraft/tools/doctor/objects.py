@@ -5,9 +5,9 @@ from typing import Final
 
 from tfraft.node.reporting.status import ObjectCondition
 from tfraft.server.health.object_problems import ObjectProblem, object_problems
+from tfraft.support.sentences import join_names
 from tfraft.tools.doctor.diagnosis import Diagnosis, Severity
 from tfraft.tools.doctor.facts import Facts
-from tfraft.tools.doctor.formatting import join_names
 
 
 def deploy_blocked(facts: Facts) -> Iterator[Diagnosis]:

@@ -4,9 +4,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from tfraft.node.reporting.status import NodeStatus
+from tfraft.support.sentences import join_names
 from tfraft.tools.doctor.diagnosis import Diagnosis, Severity
 from tfraft.tools.doctor.facts import RECENT_S, Facts, values_of
-from tfraft.tools.doctor.formatting import duration, join_names
+from tfraft.tools.doctor.formatting import duration
 
 NOTICEABLE_S: Final = 0.25
 """Commands that take at least this long are reported."""

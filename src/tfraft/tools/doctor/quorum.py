@@ -7,9 +7,10 @@ from typing import Final
 from tfraft.core.configuration import ServerId
 from tfraft.errors import FOR_LOCAL_CLUSTERS, SEE_WHAT_IS_LEFT
 from tfraft.server.health.cluster_status import HOW_TO_REACH
+from tfraft.support.sentences import join_names
 from tfraft.tools.doctor.diagnosis import Diagnosis, Severity
 from tfraft.tools.doctor.facts import Facts
-from tfraft.tools.doctor.formatting import join_names, with_verb
+from tfraft.tools.doctor.formatting import with_verb
 
 _WAIT: Final = "Wait, and stop no other server until it is ready. A restart would begin again."
 

@@ -7,9 +7,10 @@ from tfraft.node.reporting.status import NodeStatus, SetupProblem
 from tfraft.server.health.client_addresses import wrong_address
 from tfraft.server.health.container_memory import ContainerMemory
 from tfraft.server.health.setup_problems import servers_by_problem, setup_problems
+from tfraft.support.sentences import join_names
 from tfraft.tools.doctor.diagnosis import Diagnosis, Severity
 from tfraft.tools.doctor.facts import Facts
-from tfraft.tools.doctor.formatting import duration, join_names
+from tfraft.tools.doctor.formatting import duration
 
 _CRITICAL = ("two-clusters", "certificate-refused")
 """The kinds of setup problems that are critical. All others are warnings."""

@@ -9,9 +9,10 @@ from typing import Final
 
 from tfraft.core.configuration import ServerId
 from tfraft.server.health.cluster_status import cluster_version_of, describe_version, writes_pause
+from tfraft.support.sentences import join_names
 from tfraft.tools.doctor.diagnosis import Diagnosis, Severity
 from tfraft.tools.doctor.facts import Facts
-from tfraft.tools.doctor.formatting import join_names, with_verb
+from tfraft.tools.doctor.formatting import with_verb
 from tfraft.version import OLDEST_LIVE_VERSION
 
 _UNSUPPORTED_RELEASES: Final = ("0.1.", "0.2.", "0.3.", "0.4.")

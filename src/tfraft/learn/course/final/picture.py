@@ -11,6 +11,7 @@ import msgspec
 from tfraft.learn.course.final.program import NodeTurn, ShownLog
 from tfraft.learn.course.final.values import json_of
 from tfraft.learn.course.server import CANDIDATE, FOLLOWER, LEADER, Entry, OwnMessage, Server
+from tfraft.support.sentences import shortened
 
 WORDS: Final = {"GET": 2, "SET": 3, "APPEND": 3}
 """The commands, with their numbers of words."""
@@ -77,19 +78,19 @@ def _plain(value: Any) -> Any:
 
 def _decoded(data: bytes, default: str) -> Any:
     try:
-        return _shortened(msgspec.json.decode(data), _MAX_DEPTH)
+        return _pruned(msgspec.json.decode(data), _MAX_DEPTH)
     except msgspec.DecodeError, UnicodeError, RecursionError:
         return default
 
 
-def _shortened(value: Any, depth: int) -> Any:
+def _pruned(value: Any, depth: int) -> Any:
     if not isinstance(value, dict | list):
         return value[:2000] if isinstance(value, str) else value
     if not depth:
         return "…"
     if isinstance(value, dict):
-        return {key: _shortened(item, depth - 1) for key, item in islice(value.items(), _MAX_ITEMS)}
-    items = [_shortened(item, depth - 1) for item in value[:_MAX_ITEMS]]
+        return {key: _pruned(item, depth - 1) for key, item in islice(value.items(), _MAX_ITEMS)}
+    items = [_pruned(item, depth - 1) for item in value[:_MAX_ITEMS]]
     if len(value) > _MAX_ITEMS:
         items.append("…")
     return items
@@ -98,12 +99,10 @@ def _shortened(value: Any, depth: int) -> Any:
 def message_text(message: OwnMessage) -> str:
     """Such as `Vote term=1 granted=true`."""
     max_chars = 40 if len(message.fields) > 1 else 80
-    pairs = (f"{name}={_cut(msgspec.json.encode(value).decode(), max_chars)}" for name, value in message.fields.items())
+    pairs = (
+        f"{name}={shortened(msgspec.json.encode(value).decode(), max_chars)}" for name, value in message.fields.items()
+    )
     return " ".join((message.kind, *pairs))
-
-
-def _cut(text: str, longest: int) -> str:
-    return text if len(text) <= longest else f"{text[: longest - 1]}…"
 
 
 def entry_text(entry: Any) -> str:
@@ -111,8 +110,8 @@ def entry_text(entry: Any) -> str:
     texts = list(_texts_in(_plain(entry)))
     for position, text in enumerate(texts):
         if text in WORDS:
-            return _cut(" ".join(texts[position : position + WORDS[text]]), 60)
-    return _cut(" ".join(texts), 60) or NO_OP
+            return shortened(" ".join(texts[position : position + WORDS[text]]), 60)
+    return shortened(" ".join(texts), 60) or NO_OP
 
 
 def _texts_in(value: Any) -> Iterator[str]:

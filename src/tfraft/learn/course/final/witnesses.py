@@ -21,7 +21,7 @@ from tfraft.learn.course.final.symptoms import (
     UNSAVED_WRITE,
     SeenSymptom,
 )
-from tfraft.learn.course.steps.liveness import join_names
+from tfraft.support.sentences import join_names
 
 
 class Witnesses:

@@ -9,11 +9,11 @@ from typing import ClassVar, Final
 
 from tfraft.learn.course.server import CANDIDATE, FOLLOWER, LEADER, Message, RequestVote, RequestVoteReply, Server
 from tfraft.learn.course.steps.guarantees import REMEMBERS_VOTE, CheckedWorld
-from tfraft.learn.course.steps.liveness import join_names
 from tfraft.learn.course.steps.runs import CourseScene
 from tfraft.learn.course.steps.world import Sent
 from tfraft.learn.course.student import Call, Guarantee, Rule
 from tfraft.learn.course.student_api import Me, Received, Voter
+from tfraft.support.sentences import join_names
 
 NEW_TERM: Final = Rule(
     "Each election has a new term: a candidate first increments its term.", "§3.4", Guarantee.PROGRESS

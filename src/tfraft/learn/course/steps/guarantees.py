@@ -21,10 +21,11 @@ from tfraft.learn.course.server import (
     RequestVoteReply,
     Server,
 )
-from tfraft.learn.course.steps.liveness import ProgressCheck, join_names
+from tfraft.learn.course.steps.liveness import ProgressCheck
 from tfraft.learn.course.steps.world import EMPTY, CourseWorld, Evidence, Logs, Observer, Sent
 from tfraft.learn.course.student import Broken, Call, Guarantee, Mistake, Rule, Student
 from tfraft.learn.course.student_api import Me
+from tfraft.support.sentences import join_names
 
 ONE_LEADER: Final = Rule("Each term has at most one leader.", "§3.4", Guarantee.ELECTION_SAFETY)
 LEADERS_ARE_COMPLETE: Final = Rule("A leader has all committed entries.", "§3.6", Guarantee.LEADER_COMPLETENESS)
@@ -210,11 +211,11 @@ class CheckedWorld(CourseWorld):
             mistake = call.mistake(rule, facts, line, near)
             self.evidence.append(Evidence(mistake, call, len(self.performed), self.reports))
 
-    def suspects(self, call: Call, rule: Rule, facts: str, line: int | None = None, near: int | None = None) -> None:
+    def suspects(self, call: Call, rule: Rule, facts: str, line: int | None = None) -> None:
         """Record a suspicion: something that the code has left undone. It counts only if the cluster gets stuck."""
         first = next((earlier for earlier in self.suspicions if earlier.mistake.rule is rule), None)
         if first is None:
-            first = Evidence(call.mistake(rule, facts, line, near), call, actions=0, reports=self.reports)
+            first = Evidence(call.mistake(rule, facts, line), call, actions=0, reports=self.reports)
         self.suspicions.append(first)
 
     # --- The rules for all calls ---

@@ -12,6 +12,7 @@ from typing import Final
 from tfraft.learn.course.server import LEADER, Server
 from tfraft.learn.course.steps.world import CourseWorld, Evidence
 from tfraft.learn.course.student import Broken, Guarantee, Mistake, Rule
+from tfraft.support.sentences import join_names
 
 PARTICIPANT_SETS: Final = ("majority", "failover", "all")
 """The sets of servers with which the check runs: a bare majority, a bare majority without the leader, or all."""
@@ -114,10 +115,3 @@ def _participants(world: CourseWorld, group: str) -> list[Server]:
         return []
     groups = {"majority": members[:needed], "failover": members[::-1][:needed], "all": members}
     return [first, *groups[group]]
-
-
-def join_names(names: list[str]) -> str:
-    """Such as "s1, s2 and s3"."""
-    if len(names) < 2:
-        return "".join(names)
-    return f"{', '.join(names[:-1])} and {names[-1]}"

@@ -31,8 +31,8 @@ from tfraft.learn.course.final.scenarios.long_logs import write
 from tfraft.learn.course.final.scenarios.old_messages import OldMessages
 from tfraft.learn.course.final.values import size_of
 from tfraft.learn.course.server import CANDIDATE
-from tfraft.learn.course.steps.liveness import join_names
 from tfraft.support.record import record
+from tfraft.support.sentences import join_names
 
 _MINUTE_MS: Final = 60_000
 LONGEST_DELAY_MS: Final = 10 * _MINUTE_MS
