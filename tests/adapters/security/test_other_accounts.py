@@ -11,6 +11,7 @@ from grpc.aio import AioRpcError
 from tests.adapters.network.grpc_lab import reflect
 from tests.adapters.network.tcp_lab import serving
 from tests.support.accounts import REFUSAL, needs_accounts
+from tests.support.page_servers import debugger_server, trace_server
 from tests.support.people import cheap, password_of, users
 from tests.support.recorder import Recorder
 from tests.support.systems import TAKES_SECONDS
@@ -25,7 +26,6 @@ from tfraft.errors import NotLetIn
 from tfraft.learn.lessons.dashboard import DashboardWithLessons
 from tfraft.server.access import Guards
 from tfraft.support.system.sockets import hold_port
-from tfraft.tools.dashboard.page_server import DebuggerPageServer, TracePageServer
 
 pytestmark = [needs_accounts, *TAKES_SECONDS]
 
@@ -185,7 +185,7 @@ async def test_browser_of_another_account_gets_the_reason_as_text(stranger):
 
 @pytest.mark.parametrize(("insecure", "status"), [(False, 403), (True, 200)])
 async def test_replay_and_debugger_refuse_another_account_unless_insecure(insecure, status, stranger, tmp_path):
-    replay = TracePageServer(tmp_path / "a.trace", "127.0.0.1:0", insecure=insecure)
-    for server in (replay, DebuggerPageServer(bytes, insecure=insecure)):
+    replay = trace_server(tmp_path / "a.trace", insecure=insecure)
+    for server in (replay, debugger_server(bytes, insecure=insecure)):
         async with server, browser_of(stranger, server.url) as browser:
             assert (await browser.get("/")).status == status

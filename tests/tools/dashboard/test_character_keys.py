@@ -3,11 +3,11 @@
 import pytest
 from playwright.async_api import expect
 
+from tests.support.page_servers import trace_server
 from tests.tools.dashboard.chromium import browsing, run
 from tests.tools.dashboard.test_debugger import debugger
 from tests.tools.dashboard.test_learning import LIMIT_S, STORIES
 from tfraft.learn.course.syllabus import NODE
-from tfraft.tools.dashboard.page_server import TracePageServer
 
 pytestmark = [pytest.mark.slow, pytest.mark.process]
 
@@ -22,7 +22,7 @@ def test_dashboard_ignores_characters_once_they_are_switched_off_even_after_a_re
 
     async def story():
         async with (
-            TracePageServer(STORIES / "first_election.jsonl", "127.0.0.1:0") as panel,
+            trace_server(STORIES / "first_election.jsonl") as panel,
             browsing(panel.url, "character-keys") as page,
         ):
             assert await page.evaluate(TAKEN, keys) == keys

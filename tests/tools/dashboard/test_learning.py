@@ -3,11 +3,11 @@
 import pytest
 from playwright.async_api import expect
 
+from tests.support.page_servers import trace_server
 from tests.support.project import SOURCE
 from tests.tools.dashboard.chromium import DESK, PHONE, browsing, run
 from tfraft.learn.lessons.runs import trace_of_bug
 from tfraft.learn.museum.registry import EXHIBITS
-from tfraft.tools.dashboard.page_server import TracePageServer
 
 pytestmark = pytest.mark.process
 
@@ -23,7 +23,7 @@ def test_trace_of_a_bug_shows_the_partition_and_ends_with_the_violated_rule(tmp_
     async def story():
         name = f"broken-rule-{size[0]}"
         async with (
-            TracePageServer(tmp_path / "bug.trace", "127.0.0.1:0") as panel,
+            trace_server(tmp_path / "bug.trace") as panel,
             browsing(panel.url, name, size, dark=dark) as page,
         ):
             await expect(page.locator("#caption")).to_contain_text(exhibit.lesson)
@@ -43,7 +43,7 @@ def test_trace_of_a_bug_shows_the_partition_and_ends_with_the_violated_rule(tmp_
 def test_space_bar_plays_the_selected_story(by_keys):
     async def story():
         async with (
-            TracePageServer(STORIES / "split_vote.jsonl", "127.0.0.1:0") as panel,
+            trace_server(STORIES / "split_vote.jsonl") as panel,
             browsing(panel.url, f"story-{by_keys}") as page,
         ):
             chosen = page.get_by_role("button", name="The first election")
@@ -64,7 +64,7 @@ def test_space_bar_plays_the_selected_story(by_keys):
 def test_space_bar_does_not_reopen_the_help():
     async def story():
         async with (
-            TracePageServer(STORIES / "first_election.jsonl", "127.0.0.1:0") as panel,
+            trace_server(STORIES / "first_election.jsonl") as panel,
             browsing(panel.url, "help") as page,
         ):
             await page.get_by_role("button", name="Help").click()
@@ -81,7 +81,7 @@ def test_space_bar_does_not_reopen_the_help():
 def test_link_opens_a_story_at_its_position():
     async def story():
         async with (
-            TracePageServer(STORIES / "first_election.jsonl", "127.0.0.1:0") as panel,
+            trace_server(STORIES / "first_election.jsonl") as panel,
             browsing(f"{panel.url}/#story=figure-3.7&at=1", "linked-story", may_complain=True) as page,
         ):
             await expect(page.locator("#cluster")).to_contain_text("Why an entry of an old term")

@@ -10,6 +10,7 @@ from playwright.async_api import expect
 
 from tests.support import recorder
 from tests.support.accounts import REFUSAL, Stranger, needs_accounts
+from tests.support.page_servers import debugger_server
 from tests.tools.dashboard.browser import Browser
 from tests.tools.dashboard.chromium import browsing, run
 from tests.tools.dashboard.test_lesson_workers import wait_for_lesson
@@ -19,7 +20,6 @@ from tests.tools.dashboard.test_reconnecting import FAILURES, Proxy, response
 from tfraft import MemoryCluster
 from tfraft.errors import SettingError
 from tfraft.learn.lessons.dashboard import DashboardWithLessons
-from tfraft.tools.dashboard.page_server import DebuggerPageServer
 
 pytestmark = [pytest.mark.slow, pytest.mark.process]
 
@@ -39,7 +39,7 @@ async def debugger():
     def answer(request):
         raise SettingError("the debugger has answered")
 
-    async with DebuggerPageServer(answer) as server:
+    async with debugger_server(answer) as server:
         yield server.url
 
 

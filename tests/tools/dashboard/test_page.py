@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from playwright.async_api import HttpCredentials, Locator, Page, expect
 
+from tests.support.page_servers import trace_server
 from tests.support.people import cheap, password_of, users
 from tests.support.project import SOURCE
 from tests.tools.dashboard.chromium import DESK, PHONE, browsing, run, take_picture
@@ -17,7 +18,7 @@ from tfraft.adapters.network.access.guard import Guard
 from tfraft.clusters.local.memory import MemoryCluster
 from tfraft.core.config import RaftConfig
 from tfraft.tools.dashboard.cluster_view import OwnCluster
-from tfraft.tools.dashboard.page_server import ClusterPageServer, Dashboard, TracePageServer
+from tfraft.tools.dashboard.page_server import ClusterPageServer, Dashboard
 
 pytestmark = pytest.mark.process
 
@@ -230,7 +231,7 @@ def test_trace_is_played_on_a_phone_in_steps_and_with_the_slider() -> None:
     async def story() -> None:
         trace = SOURCE / "tools" / "dashboard" / "static" / "stories" / "first_election.jsonl"
         async with (
-            TracePageServer(trace, "127.0.0.1:0") as panel,
+            trace_server(trace) as panel,
             browsing(panel.url, "trace", PHONE, dark=True) as page,
         ):
             caption = page.locator("#caption")

@@ -7,12 +7,12 @@ import sys
 import pytest
 from playwright.async_api import expect
 
+from tests.support.page_servers import trace_server
 from tests.support.systems import needs_unix
 from tests.tools.dashboard.chromium import browsing, run
 from tests.tools.dashboard.test_learning import LIMIT_S, STORIES
 from tests.tools.dashboard.test_page import dashboard
 from tests.tools.dashboard.test_proxy import unused_address
-from tfraft.tools.dashboard.page_server import TracePageServer
 
 pytestmark = [pytest.mark.slow, pytest.mark.process]
 
@@ -45,7 +45,7 @@ def warning_of_replay(trace):
 
 
 async def expect_to_play(trace):
-    async with TracePageServer(trace, "127.0.0.1:0") as panel, browsing(panel.url, "trace-file") as page:
+    async with trace_server(trace) as panel, browsing(panel.url, "trace-file") as page:
         await expect(page.locator("#caption")).to_contain_text(FIRST_CAPTION)
 
 
@@ -69,7 +69,7 @@ def test_commands_in_the_warning_of_replay_play_the_beginning_of_a_large_trace(l
 
 def test_page_says_what_to_do_with_a_file_that_is_too_large(large_trace):
     async def story():
-        async with TracePageServer(STORY, "127.0.0.1:0") as panel, browsing(panel.url, "large-trace") as page:
+        async with trace_server(STORY) as panel, browsing(panel.url, "large-trace") as page:
             await page.get_by_role("button", name="Stories").click()
             await page.get_by_label("Trace file").set_input_files(large_trace)
             # The browser first reads all 559 MB. On a busy machine, that outlasts the usual wait for an element.
@@ -81,7 +81,7 @@ def test_page_says_what_to_do_with_a_file_that_is_too_large(large_trace):
 
 def test_page_calls_an_empty_file_empty(tmp_path):
     async def story():
-        async with TracePageServer(STORY, "127.0.0.1:0") as panel, browsing(panel.url, "empty-trace") as page:
+        async with trace_server(STORY) as panel, browsing(panel.url, "empty-trace") as page:
             await page.get_by_role("button", name="Stories").click()
             await page.get_by_label("Trace file").set_input_files(tmp_path / "empty.trace")
             await expect(page.get_by_role("dialog")).to_contain_text("This file is empty.")
@@ -92,7 +92,7 @@ def test_page_calls_an_empty_file_empty(tmp_path):
 
 def test_file_chooser_offers_the_traces_of_the_manual():
     async def story():
-        async with TracePageServer(STORY, "127.0.0.1:0") as panel, browsing(panel.url, "trace-chooser") as page:
+        async with trace_server(STORY) as panel, browsing(panel.url, "trace-chooser") as page:
             await page.get_by_role("button", name="Stories").click()
             accepted = await page.get_by_label("Trace file").get_attribute("accept")
             assert ".trace" in accepted.split(",")

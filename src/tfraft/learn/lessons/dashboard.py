@@ -1,4 +1,4 @@
-"""The dashboard of `tf-raft start`, which also serves the lessons, and the server of `tf-raft scene --page`."""
+"""The dashboard of `tf-raft start`, which also serves the lessons."""
 
 from collections.abc import Sequence
 from types import TracebackType
@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 from tfraft.clusters.cluster import Cluster
 from tfraft.learn.lessons.worker_pool import WorkerPool
 from tfraft.server.config.addresses import is_loopback
-from tfraft.tools.dashboard.page_server import Dashboard, PageServer
+from tfraft.tools.dashboard.page_server import Dashboard
 
 if TYPE_CHECKING:
     from starlette.types import ASGIApp
@@ -40,23 +40,4 @@ class DashboardWithLessons(Dashboard):
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
         self._workers.close()  # Otherwise the web server would wait for their responses.
-        await super().__aexit__(kind, error, traceback)
-
-
-class PuzzlesPageServer(PageServer):
-    """Serves only the page of the puzzles, always on loopback."""
-
-    def __init__(self) -> None:
-        super().__init__(None)
-        self._workers = WorkerPool()
-
-    def _app(self) -> "ASGIApp":
-        from tfraft.learn.lessons.app import lessons_app
-
-        return lessons_app(self._workers, (), has_lessons=False)
-
-    async def __aexit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
-    ) -> None:
-        self._workers.close()
         await super().__aexit__(kind, error, traceback)

@@ -1,8 +1,6 @@
-"""The dashboard of a cluster or a trace, as a context manager."""
+"""The server of a page, and the dashboard of a cluster, as context managers."""
 
-from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
-from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING, Final, Self
 
@@ -23,24 +21,27 @@ FIRST_ADDRESS: Final = "127.0.0.1:7070"
 """The default address. If the port is in use, the next free one is taken."""
 
 
-class PageServer(ABC):
+class PageServer:
     """An async context manager that serves the page at `url`; uses TLS if `tls` is given.
+
+    `make_app` is called in a thread on the first connection, because loading an application takes time and memory.
 
     It listens at `address`, or if that is None, on the first free port from 7070 on. Raises SettingError on entry if it
     cannot listen there. If `insecure`, other accounts of this machine count as ours."""
 
     def __init__(
-        self, address: str | None, tls: "Callable[[], SSLContext] | None" = None, *, insecure: bool = False
+        self,
+        make_app: "Callable[[], ASGIApp]",
+        address: str | None = None,
+        tls: "Callable[[], SSLContext] | None" = None,
+        *,
+        insecure: bool = False,
     ) -> None:
+        self._make_app = make_app
         self._insecure = insecure
         self._address = address
         self._tls = tls
         self._listener: HttpListener | None = None
-
-    @abstractmethod
-    def _app(self) -> "ASGIApp":
-        """The application to serve. Called in a thread on the first connection, because loading it takes time and
-        memory."""
 
     @property
     def url(self) -> str:
@@ -51,7 +52,7 @@ class PageServer(ABC):
 
     async def __aenter__(self) -> Self:
         listening = listen(self._address or FIRST_ADDRESS, or_next=self._address is None)
-        self._listener = HttpListener(listening, self._app, self._tls, insecure=self._insecure)
+        self._listener = HttpListener(listening, self._make_app, self._tls, insecure=self._insecure)
         return self
 
     async def __aexit__(
@@ -71,7 +72,7 @@ class ClusterPageServer(PageServer):
     """Displays a running cluster, with controls for experiments."""
 
     def __init__(self, view: ClusterView, address: str | None, tls: "Callable[[], SSLContext] | None" = None) -> None:
-        super().__init__(address, tls, insecure=view.guard.insecure)
+        super().__init__(self._app, address, tls, insecure=view.guard.insecure)
         self._view = view
 
     def _app(self) -> "ASGIApp":
@@ -185,33 +186,3 @@ class BlockingDashboard:
 
     def __repr__(self) -> str:
         return repr(self._dashboard)
-
-
-class TracePageServer(PageServer):
-    """Plays the trace in a file. `hosts` are additional host names under which it can be reached."""
-
-    def __init__(
-        self, trace: Path, address: str | None = None, hosts: Sequence[str] = (), *, insecure: bool = False
-    ) -> None:
-        super().__init__(address, insecure=insecure)
-        self._hosts = hosts
-        self._trace = trace
-
-    def _app(self) -> "ASGIApp":
-        from tfraft.tools.dashboard.app import replay_app
-
-        return replay_app(self._trace, self._hosts)
-
-
-class DebuggerPageServer(PageServer):
-    """The debugger of the course, always on loopback. `answer` is called in a thread with each request of the page."""
-
-    def __init__(self, answer: Callable[[bytes], bytes], hosts: Sequence[str] = (), *, insecure: bool = False) -> None:
-        super().__init__(None, insecure=insecure)
-        self._hosts = hosts
-        self._answer = answer
-
-    def _app(self) -> "ASGIApp":
-        from tfraft.tools.dashboard.app import debugger_app
-
-        return debugger_app(self._answer, self._hosts)

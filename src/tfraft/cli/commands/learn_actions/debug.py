@@ -8,6 +8,7 @@ import sys
 from collections.abc import Callable, Sequence
 from contextlib import closing
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from tfraft.cli.commands.learn_actions.check_options import CheckOptions
@@ -112,7 +113,8 @@ def with_moves(
 
 def debug(find_target: Callable[[], DebugTarget], request: CheckScene, options: CheckOptions) -> int:
     """Serve the debugger's page, until Ctrl-C."""
-    from tfraft.tools.dashboard.page_server import DebuggerPageServer  # It takes long to load.
+    from tfraft.tools.dashboard.app import debugger_app  # It takes long to load.
+    from tfraft.tools.dashboard.page_server import PageServer
 
     async def work(signals: Signals) -> ExitCode:
         with closing(DebuggerProcess(find_target)) as debugger:
@@ -120,7 +122,8 @@ def debug(find_target: Callable[[], DebugTarget], request: CheckScene, options: 
                 print_line("Looking for the first run that fails …")
             result = await asyncio.to_thread(debugger.check, request)
             failure = result.report.failure
-            async with DebuggerPageServer(debugger.answer, options.http_hosts, insecure=options.insecure) as server:
+            make_app = partial(debugger_app, debugger.answer, options.http_hosts)
+            async with PageServer(make_app, insecure=options.insecure) as server:
                 notes = " ".join(result.notes) or "No failure."
                 verdict = f"FAILED  {failure.title}" if failure else notes
                 print_line(f"{verdict}\nDebugger: {server.url}   (Ctrl-C stops it)")
