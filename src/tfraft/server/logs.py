@@ -56,7 +56,7 @@ class JsonFormatter(logging.Formatter):
             "ts": timestamp(record.created),
             "level": record.levelname,
             "logger": record.name,
-            "msg": truncate(record.getMessage()),
+            "msg": shortened(record.getMessage(), MAX_LINE_CHARACTERS),
             **self._fields,
             **fields_of(record),
         }
@@ -69,7 +69,8 @@ class HumanFormatter(logging.Formatter):
     """Formats a record as text: time, level and message, then the term and section."""
 
     def format(self, record: logging.LogRecord) -> str:
-        line = f"{timestamp(record.created)} {record.levelname:<7} {printable(truncate(record.getMessage()))}"
+        message = shortened(record.getMessage(), MAX_LINE_CHARACTERS)
+        line = f"{timestamp(record.created)} {record.levelname:<7} {printable(message)}"
         if record.exc_info and record.exc_info[1] is not None:
             line += f": {quote_input(record.exc_info[1])}"
         shown = {name: value for name, value in fields_of(record).items() if name in ("term", "section") and value}
@@ -91,8 +92,3 @@ def timestamp(at_s: float) -> str:
 def printable(text: str) -> str:
     """`text` with unprintable characters escaped, so that it can neither move the cursor nor forge a line."""
     return "".join(character if character.isprintable() else ascii(character)[1:-1] for character in text)
-
-
-def truncate(text: str) -> str:
-    """`text`, shortened to the maximum length of a line."""
-    return shortened(text, MAX_LINE_CHARACTERS)

@@ -79,7 +79,8 @@ def _facts(arena: Narrator, name: ServerId) -> Iterator[str]:
     state = machine.raft.state if machine.raft else None
     vote = (state or machine.disk).voted_for
     if state and state.role is Role.CANDIDATE and state.votes_granted:
-        yield f"counts the vote{'s' if len(state.votes_granted) > 1 else ''} of {join_names(sorted(state.votes_granted))}"
+        voters = sorted(state.votes_granted)
+        yield f"counts the {'votes' if len(voters) > 1 else 'vote'} of {join_names(voters)}"
     elif vote:
         yield f"voted for {vote}"
     if state is None:

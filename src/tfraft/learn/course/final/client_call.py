@@ -3,6 +3,8 @@
 from dataclasses import dataclass, replace
 from math import inf
 
+from tfraft.support.sentences import shortened
+
 
 @dataclass(slots=True)
 class ClientCall:
@@ -52,10 +54,4 @@ class ClientCall:
         return replace(call, answered_at=inf, answered_by="", result=None, has_outlived_leader=False)
 
     def __str__(self) -> str:
-        return " ".join(_shortened(word) for word in self.command)
-
-
-def _shortened(word: str) -> str:
-    if not word:
-        return '""'
-    return f"{word[:20]}…" if len(word) > 20 else word
+        return " ".join(shortened(word, 21) or '""' for word in self.command)

@@ -99,9 +99,8 @@ def _pruned(value: Any, depth: int) -> Any:
 def message_text(message: OwnMessage) -> str:
     """Such as `Vote term=1 granted=true`."""
     max_chars = 40 if len(message.fields) > 1 else 80
-    pairs = (
-        f"{name}={shortened(msgspec.json.encode(value).decode(), max_chars)}" for name, value in message.fields.items()
-    )
+    texts = {name: msgspec.json.encode(value).decode() for name, value in message.fields.items()}
+    pairs = (f"{name}={shortened(text, max_chars)}" for name, text in texts.items())
     return " ".join((message.kind, *pairs))
 
 
