@@ -9,9 +9,9 @@ from tfraft.errors import SettingError
 from tfraft.learn.puzzles.game import Card, Game, fields_of, game_of
 from tfraft.learn.puzzles.moral import moral_of
 from tfraft.learn.puzzles.moves import Move, moves_for_all
-from tfraft.learn.puzzles.picture import Server, requests_of, server_of
+from tfraft.learn.puzzles.picture import ServerRow, requests_of, server_of
 from tfraft.learn.puzzles.puzzle import Puzzle
-from tfraft.learn.puzzles.replay import Replay, replay
+from tfraft.learn.puzzles.replay import PlayedScene, replay
 from tfraft.learn.puzzles.scene_text import SceneText
 from tfraft.testing.lab.harm import Harm
 
@@ -20,7 +20,7 @@ RUNS_BY_ITSELF: Final = ("settle", "run")
 
 
 @dataclass
-class Verdict:
+class PageVerdict:
     """`kind` is won, harm, broken or error; empty while nothing has gone wrong."""
 
     kind: str = ""
@@ -36,7 +36,7 @@ class Board:
 
     card: Card
     text: str
-    verdict: Verdict = field(default_factory=Verdict)
+    verdict: PageVerdict = field(default_factory=PageVerdict)
     played: str = ""
     texts: dict[str, str] = field(default_factory=dict)
     is_ours: bool = False
@@ -47,7 +47,7 @@ class Board:
     caption: str = ""
     story: list[str] = field(default_factory=list)
     """What the last move has done."""
-    servers: list[Server] = field(default_factory=list)
+    servers: list[ServerRow] = field(default_factory=list)
     moves: list[Move] = field(default_factory=list)
     requests: list[str] = field(default_factory=list)
 
@@ -63,12 +63,12 @@ def board_of(fields: Mapping[str, str]) -> Board:
     try:
         game = game_of(fields)
     except SettingError as error:
-        return Board(Card("This link does not open"), typed or "", Verdict("error", _sentence_of(error.reason)))
+        return Board(Card("This link does not open"), typed or "", PageVerdict("error", _sentence_of(error.reason)))
     board = Board(game.card, game.opening(shows_ours="show" in fields) if typed is None else typed)
     try:
         text = SceneText(board.text)
     except SettingError as error:
-        board.verdict = Verdict("error", _sentence_of(error.reason))
+        board.verdict = PageVerdict("error", _sentence_of(error.reason))
         return board
     with game.activated():
         played = replay(text)
@@ -85,7 +85,7 @@ def board_of(fields: Mapping[str, str]) -> Board:
     return board
 
 
-def _draw(board: Board, played: Replay) -> None:
+def _draw(board: Board, played: PlayedScene) -> None:
     if (arena := played.arena) is None:
         return
     has_moves = not (played.harm or played.error)
@@ -95,7 +95,7 @@ def _draw(board: Board, played: Replay) -> None:
     board.story = arena.story()
 
 
-def _texts(game: Game, text: SceneText, played: Replay) -> dict[str, str]:
+def _texts(game: Game, text: SceneText, played: PlayedScene) -> dict[str, str]:
     """The texts to which the buttons lead. Only a new move deletes lines."""
     count = text.count_moves(played.end)
     texts = {}
@@ -113,15 +113,15 @@ def _texts(game: Game, text: SceneText, played: Replay) -> dict[str, str]:
     return texts
 
 
-def _verdict(game: Game, text: SceneText, played: Replay, *, is_ours: bool) -> Verdict:
+def _verdict(game: Game, text: SceneText, played: PlayedScene, *, is_ours: bool) -> PageVerdict:
     if played.error:
         line = text.lines[played.end]
         # Other remedies are commands for a terminal.
         usage = played.error.remedy if not played.error.remedy.startswith("tf-raft") else ""
         sentence = f"Line {line.number}, “{line.text.strip()}”: {_sentence_of(played.error.reason)}"
-        return Verdict("error", sentence + (f" Write it like this: {usage}" if usage else ""))
+        return PageVerdict("error", sentence + (f" Write it like this: {usage}" if usage else ""))
     if played.harm:
-        verdict = Verdict("harm", f"Harm: {played.harm}")
+        verdict = PageVerdict("harm", f"Harm: {played.harm}")
         if game.bug and played.arena:
             verdict.moral = moral_of(game, text, played.end, played.arena.judge)
         if game.puzzle and game.ours and not is_ours:
@@ -131,13 +131,13 @@ def _verdict(game: Game, text: SceneText, played: Replay, *, is_ours: bool) -> V
                 verdict.sentence = f"You have won! {played.harm}"
         return verdict
     if played.arena is None:
-        return Verdict("error", "This scene starts no servers. Begin it with a line such as: cluster s1 s2 s3")
+        return PageVerdict("error", "This scene starts no servers. Begin it with a line such as: cluster s1 s2 s3")
     if played.arena.departure:
         if played.rule_broken_at != text.count_moves(played.end):
-            return Verdict("broken")
+            return PageVerdict("broken")
         facts = "A correct Raft would never get here" if game.puzzle else played.arena.departure.sentence
-        return Verdict("broken", f"A rule is broken, but no harm is done yet. {facts}.")
-    return Verdict()
+        return PageVerdict("broken", f"A rule is broken, but no harm is done yet. {facts}.")
+    return PageVerdict()
 
 
 def _obstacle_to_a_win(puzzle: Puzzle, ours: SceneText, text: SceneText, end: int, harm: Harm) -> str:

@@ -11,8 +11,8 @@ from tfraft.learn.puzzles.scene_text import SceneText
 from tfraft.learn.puzzles.words import request_words
 from tfraft.testing.lab.harm import NEVER_EXECUTED, Judge
 from tfraft.testing.lab.lab import Done, Read
-from tfraft.testing.scenes.comparison import Difference
-from tfraft.testing.scenes.effect import Answered, Changed, Sent
+from tfraft.testing.scenes.comparison import LineDifference
+from tfraft.testing.scenes.effect import Answered, Changed, SentPacket
 from tfraft.testing.scenes.player import Player
 
 _PAST: Final = {
@@ -44,16 +44,16 @@ def moral_of(game: Game, text: SceneText, end: int, judge: Judge) -> str:
     return f"{beginning}, {action} at move {move}{reason and f', since {reason}'}. That is the first difference."
 
 
-def _instead(difference: Difference, judge: Judge) -> tuple[str, str]:
+def _instead(difference: LineDifference, judge: Judge) -> tuple[str, str]:
     """What the correct core would have done, and its reason if it gives one."""
     for effect in difference.correct[:2]:  # A server may change before it replies.
         match effect.about:
             case _ if effect in difference.buggy:
                 pass
-            case Sent(packet, refusal) if refusal:
+            case SentPacket(packet, refusal) if refusal:
                 reason = re.sub(rf"\b({'|'.join(_PAST)})\b", lambda word: _PAST[word[0]], refusal)
                 return f"{packet.sender} would have refused {packet.receiver}", reason
-            case Sent(packet) if isinstance(packet.message, AppendEntriesReply) and not packet.message.success:
+            case SentPacket(packet) if isinstance(packet.message, AppendEntriesReply) and not packet.message.success:
                 return f"{packet.sender} would have refused the AppendEntries of {packet.receiver}", ""
             case Answered(name, handle, outcome) if not isinstance(outcome, Done | Read):
                 if outcome.status in NEVER_EXECUTED:
@@ -68,13 +68,13 @@ def _instead(difference: Difference, judge: Judge) -> tuple[str, str]:
             return f"{name} would have held back its answer to {request_words(handle, judge)}", ""
         case Changed(name) as wrong:
             return f"{name} would not have {_change(wrong)}", ""
-        case Sent(packet):
+        case SentPacket(packet):
             return f"{packet.sender} would not have sent that message to {packet.receiver}", ""
     return "the servers would have acted differently", ""
 
 
 def _change(wrong: Changed) -> str:
-    before, after = wrong.before, wrong.after
+    _, before, after = wrong
     if after.role is not before.role:
         return "become the leader with those votes" if after.role is Role.LEADER else f"become a {after.role.value}"
     if after.last_index > before.last_index:

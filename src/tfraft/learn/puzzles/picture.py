@@ -21,7 +21,7 @@ MAX_REQUESTS: Final = 12
 
 
 @dataclass
-class Cell:
+class LogCell:
     """An entry. `state` is committed, stored or unsaved."""
 
     index: int
@@ -38,12 +38,12 @@ class Letter:
     term: int
     title: str
     detail: str
-    entries: list[Cell]
+    entries: list[LogCell]
     moves: list[Move]
 
 
 @dataclass
-class Server:
+class ServerRow:
     """One row of the picture. For a server that is down, this is its disk."""
 
     name: ServerId
@@ -51,18 +51,18 @@ class Server:
     term: int
     facts: list[str]
     faults: list[str]
-    log: list[Cell]
+    log: list[LogCell]
     inbox: list[Letter]
     moves: list[Move]
 
 
-def server_of(arena: Narrator, name: ServerId, *, has_moves: bool) -> Server:
+def server_of(arena: Narrator, name: ServerId, *, has_moves: bool) -> ServerRow:
     """The row of a server."""
     machine = arena.machines[name]
     stored = machine.raft.state if machine.raft else machine.disk
     inbox = [_letter(arena, packet, has_moves=has_moves) for packet in arena.between([], [name])]
     inbox += [_letter(arena, packet, "delayed") for packet in arena.delayed if packet.receiver == name]
-    return Server(
+    return ServerRow(
         name=name,
         role=machine.raft.state.role.value if machine.raft else "down",
         term=stored.current_term,
@@ -102,22 +102,22 @@ def _faults(arena: Narrator, name: ServerId) -> Iterator[str]:
         yield "under repair"
 
 
-def _log(machine: Machine) -> list[Cell]:
+def _log(machine: Machine) -> list[LogCell]:
     if machine.raft is None:
-        base_index, base_term = machine.disk.base.index, machine.disk.base.term
-        cells = [_cell(index, entry, "stored") for index, entry in enumerate(machine.disk.entries, base_index + 1)]
+        snapshot = LogCell(machine.disk.base.index, machine.disk.base.term, "snapshot", "committed")
+        cells = [_cell(index, entry, "stored") for index, entry in enumerate(machine.disk.entries, snapshot.index + 1)]
     else:
         state = machine.raft.state
-        base_index, base_term = state.log.base_index, state.log.base_term
+        snapshot = LogCell(state.log.base_index, state.log.base_term, "snapshot", "committed")
         cells = []
-        for index in range(max(base_index, state.log.last_index - MAX_CELLS) + 1, state.log.last_index + 1):
+        for index in range(max(snapshot.index, state.log.last_index - MAX_CELLS) + 1, state.log.last_index + 1):
             stored = "stored" if index <= state.durable_index else "unsaved"
             cells.append(_cell(index, state.log.entry(index), "committed" if index <= state.commit_index else stored))
-    return [Cell(base_index, base_term, "snapshot", "committed"), *cells] if base_index else cells
+    return [snapshot, *cells] if snapshot.index else cells
 
 
-def _cell(index: int, entry: Entry, state: str) -> Cell:
-    return Cell(index, entry.term, entry_words(entry), state)
+def _cell(index: int, entry: Entry, state: str) -> LogCell:
+    return LogCell(index, entry.term, entry_words(entry), state)
 
 
 def _letter(arena: Narrator, packet: Packet, remark: str = "", *, has_moves: bool = False) -> Letter:

@@ -19,7 +19,7 @@ COMMANDS: Final = ("GET", "SET", "DEL", "INCR", "APPEND")
 
 
 @dataclass
-class Replay:
+class PlayedScene:
     """The first `end` lines were played. The last of them has done the `harm`, or the next one has the `error`."""
 
     arena: Narrator | None = None
@@ -30,7 +30,7 @@ class Replay:
     """The number of moves up to the first one that has broken a rule."""
 
 
-def replay(text: SceneText) -> Replay:
+def replay(text: SceneText) -> PlayedScene:
     """Play a text up to its pause, its first harm or its first error. The arena tells the story of the last move."""
     played = _replay(text, text.end)
     if played.end < text.end:  # Only now is it known which move was the last.
@@ -40,9 +40,9 @@ def replay(text: SceneText) -> Replay:
     return played
 
 
-def _replay(text: SceneText, end: int) -> Replay:
+def _replay(text: SceneText, end: int) -> PlayedScene:
     scene = Scene(Narrator)
-    played = Replay()
+    played = PlayedScene()
     last_move = max((place for place in text.moves if place < end), default=None)
     try:
         with endless_loops_as_harm(), exceptions_as_harm():

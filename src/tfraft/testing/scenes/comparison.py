@@ -18,7 +18,7 @@ _NOTES: Final = ("nothing happens:", "result:", "settle:", "stopped:")
 _REPEATS: Final = r"  \(\d+ times\)$"
 
 
-class Difference(NamedTuple):
+class LineDifference(NamedTuple):
     """The effects of one line with the bug and without it, from the first one on that differs."""
 
     buggy: list[Effect]
@@ -31,7 +31,7 @@ class CorrectScene:
     def __init__(self) -> None:
         self._scene = Scene(Stage)
 
-    def compare(self, words: list[str], effects: list[Effect]) -> Difference | None:
+    def compare(self, words: list[str], effects: list[Effect]) -> LineDifference | None:
         """Play a line that had these `effects` with the bug. Returns how the correct ones differ, if they do.
 
         If so, this adds to `effects` what the correct core does, at the first one that differs."""
@@ -42,9 +42,10 @@ class CorrectScene:
         if buggy == correct:
             return None
         if _without("~", buggy) != _without("~", correct):
-            buggy, correct = _without("~", buggy), _without("~", correct)
+            buggy = _without("~", buggy)
+            correct = _without("~", correct)
         same_count = next(row for row, (one, other) in enumerate(zip_longest(buggy, correct)) if one != other)
-        difference = Difference(buggy[same_count:], correct[same_count:])
+        difference = LineDifference(buggy[same_count:], correct[same_count:])
         is_missing, sentences = _in_words(*difference)
         if is_missing:
             place = places[same_count] if same_count < len(places) else len(effects)

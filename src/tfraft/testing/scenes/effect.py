@@ -24,7 +24,7 @@ class Changed(NamedTuple):
     after: Standing
 
 
-class Sent(NamedTuple):
+class SentPacket(NamedTuple):
     """A message. `refusal` says why it refuses a vote."""
 
     packet: Packet
@@ -43,9 +43,9 @@ class Effect(str):
     """The text of an effect. `about` is None for a note, and for a server that starts or stops."""
 
     __slots__ = ("about",)
-    about: Changed | Sent | Answered | None
+    about: Changed | SentPacket | Answered | None
 
-    def __new__(cls, text: str, about: Changed | Sent | Answered | None = None) -> Self:
+    def __new__(cls, text: str, about: Changed | SentPacket | Answered | None = None) -> Self:
         effect = super().__new__(cls, text)
         effect.about = about
         return effect

@@ -1,13 +1,13 @@
 /** Shows a board of `learn/puzzles/board.py`. All of it is shown as text, never as HTML.
  *
- * @import {Move, Server} from "./picture.js"
+ * @import {Move, ServerRow} from "./picture.js"
  *
  * @typedef {{title: string, about: string, rule: string, goal: string, hint: string, diff: string[],
  *   following: string}} Card
- * @typedef {{kind: string, sentence: string, obstacle: string, moral: string}} Verdict
- * @typedef {{card: Card, text: string, verdict: Verdict, played: string, texts: Record<string, string>,
+ * @typedef {{kind: string, sentence: string, obstacle: string, moral: string}} PageVerdict
+ * @typedef {{card: Card, text: string, verdict: PageVerdict, played: string, texts: Record<string, string>,
  *   is_ours: boolean, move: number, position: string, intro: string, caption: string, story: string[],
- *   servers: Server[], moves: Move[], requests: string[]}} Board
+ *   servers: ServerRow[], moves: Move[], requests: string[]}} Board
  */
 
 import { byId, change, make } from "../../view/dom.js";

@@ -1,10 +1,10 @@
 /** Draws what `learn/puzzles/picture.py` describes: a row for each server, with the messages on their way to it.
  *
  * @typedef {{label: string, line: string, key: string, is_rare: boolean}} Move
- * @typedef {{index: number, term: number, text: string, state: string}} Cell
- * @typedef {{sender: string, term: number, title: string, detail: string, entries: Cell[], moves: Move[]}} Letter
- * @typedef {{name: string, role: string, term: number, facts: string[], faults: string[], log: Cell[],
- *   inbox: Letter[], moves: Move[]}} Server
+ * @typedef {{index: number, term: number, text: string, state: string}} LogCell
+ * @typedef {{sender: string, term: number, title: string, detail: string, entries: LogCell[], moves: Move[]}} Letter
+ * @typedef {{name: string, role: string, term: number, facts: string[], faults: string[], log: LogCell[],
+ *   inbox: Letter[], moves: Move[]}} ServerRow
  */
 
 import { hueOf } from "../../text/format.js";
@@ -26,7 +26,7 @@ export function buttons(moves, about) {
   return [...common, make("details", { name: "more" }, make("summary", {}, "More"), more)];
 }
 
-/** @param {Cell} cell */
+/** @param {LogCell} cell */
 function cell({ index, term, text, state }) {
   const title = `entry ${index} of term ${term}: ${text}, ${state}`;
   const attributes = { class: "entry", "data-hue": hueOf(term), "data-state": state, title, role: "img" };
@@ -46,18 +46,18 @@ function envelope({ sender, term, title, detail, entries, moves }, receiver) {
 
 /** Show a row for each server. Messages that are still there keep their elements: there may be dozens.
  *
- * @param {Element} place @param {Server[]} servers */
+ * @param {Element} place @param {ServerRow[]} servers */
 export function showServers(place, servers) {
   arrange(place, servers, ({ name }) => name, emptyRow, fillRow);
 }
 
-/** @param {Server} server */
+/** @param {ServerRow} server */
 function emptyRow({ name }) {
   const inbox = make("ul", { class: "inbox", "aria-label": `Messages to ${name}` });
   return make("section", { class: "server", "aria-label": `Server ${name}`, tabindex: -1 }, inbox);
 }
 
-/** @param {Element} row @param {Server} server */
+/** @param {Element} row @param {ServerRow} server */
 function fillRow(row, { name, role, term, facts, faults, log, inbox, moves }) {
   const list = /** @type {Element} */ (row.lastElementChild);
   while (list.previousSibling) list.previousSibling.remove();
