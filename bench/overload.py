@@ -41,7 +41,8 @@ from tfraft import (
     aconnect,
     command,
 )
-from tfraft.server.config.addresses import host_of, port_of
+from tfraft.adapters.network.wire.names import host_of
+from tfraft.server.config.addresses import port_of
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster
 from tfraft.tools.bench.workload import pack_request
 

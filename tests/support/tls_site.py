@@ -11,7 +11,8 @@ import redis
 import tfraft
 from tests.support.certificates import of_server
 from tests.support.server_processes import Site
-from tfraft.server.config.addresses import host_of, port_of
+from tfraft.adapters.network.wire.names import host_of
+from tfraft.server.config.addresses import port_of
 
 TIMEOUT_S = 120
 

@@ -10,10 +10,10 @@ from typing import Final, Self
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
+from tfraft.adapters.network.wire.names import host_of
 from tfraft.adapters.security.tls import Pem, Tls
 from tfraft.adapters.security.users import Users
 from tfraft.errors import with_remedy
-from tfraft.server.config.addresses import host_of
 from tfraft.server.config.settings import ServeSettings
 from tfraft.support.record import record
 from tfraft.support.system.local_accounts import can_tell_accounts_apart

@@ -6,6 +6,7 @@ from typing import Final
 from tfraft.adapters.network.access.guard import NO_GUARD, Guard
 from tfraft.adapters.network.access.handshake_limit import within_file_limit
 from tfraft.adapters.network.request_budget import RequestBudget
+from tfraft.adapters.network.wire.names import host_of
 from tfraft.core.config import RaftConfig
 from tfraft.core.requests import NodeRequest, PubSub
 from tfraft.node.node import RaftNode
@@ -19,7 +20,7 @@ from tfraft.resp.pubsub import Subscribers
 from tfraft.resp.redis_addresses import Advertised, GetAddress, RedisAddresses
 from tfraft.resp.script_commands import script_server
 from tfraft.resp.server import RespServer
-from tfraft.server.config.addresses import host_of, port_of
+from tfraft.server.config.addresses import port_of
 from tfraft.support.record import record
 from tfraft.support.system.freeze import Freeze, running_loop
 

@@ -7,7 +7,8 @@ import pytest
 
 from tests.resp.resp_lab import Client, requests
 from tests.support.chaos_clusters import wait_for_leader
-from tfraft.server.config.addresses import host_of, port_of
+from tfraft.adapters.network.wire.names import host_of
+from tfraft.server.config.addresses import port_of
 from tfraft.testing.chaos.chaos_cluster import TIMEOUT_S, ChaosCluster, wait_until
 
 pytestmark = pytest.mark.process

@@ -13,7 +13,8 @@ from tests.support.server_processes import CALM, Site
 from tests.support.systems import needs_linux
 from tfraft.adapters.network import raft_pb2 as pb
 from tfraft.adapters.network.raft_pb2_grpc import RaftNodeStub
-from tfraft.server.config.addresses import host_of, port_of
+from tfraft.adapters.network.wire.names import host_of
+from tfraft.server.config.addresses import port_of
 
 resource = pytest.importorskip("resource", reason="needs Linux or macOS: Windows has no resource")
 

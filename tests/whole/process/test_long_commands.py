@@ -13,7 +13,8 @@ import redis
 from tests.support import certificates
 from tests.support.recorder import DEADLINE_S
 from tests.support.server_processes import CALM, Site, eventually
-from tfraft.server.config.addresses import host_of, port_of
+from tfraft.adapters.network.wire.names import host_of
+from tfraft.server.config.addresses import port_of
 
 pytestmark = pytest.mark.process
 

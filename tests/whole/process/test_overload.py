@@ -25,7 +25,8 @@ from bench.overload import (
 )
 from tests.support.chaos_clusters import wait_for_leader
 from tfraft import aconnect
-from tfraft.server.config.addresses import host_of, port_of
+from tfraft.adapters.network.wire.names import host_of
+from tfraft.server.config.addresses import port_of
 from tfraft.testing.chaos.chaos_cluster import ChaosCluster
 from tfraft.tools.doctor.overload import is_overloaded
 

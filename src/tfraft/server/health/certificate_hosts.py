@@ -8,10 +8,11 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
+from tfraft.adapters.network.wire.names import host_of
 from tfraft.adapters.security.server_domain import name_of
 from tfraft.core.configuration import ServerId
 from tfraft.node.reporting.status import NodeStatus, SetupProblem
-from tfraft.server.config.addresses import host_of, is_ip_address, is_loopback
+from tfraft.server.config.addresses import is_ip_address, is_loopback
 from tfraft.server.health.cluster_status import members_of
 
 CERTIFICATE_HOSTS: Final = "tls_cert"

@@ -7,9 +7,10 @@ no Redis clients at all, or only local ones. So an address is judged by comparin
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
+from tfraft.adapters.network.wire.names import host_of
 from tfraft.core.configuration import ServerId
 from tfraft.node.reporting.status import NodeStatus, SetupProblem
-from tfraft.server.config.addresses import OFF, host_of, is_loopback
+from tfraft.server.config.addresses import OFF, is_loopback
 from tfraft.server.health.certificate_hosts import CERTIFICATE_HOSTS, covers, hosts_of
 from tfraft.server.health.cluster_status import members_of
 

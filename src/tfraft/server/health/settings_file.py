@@ -6,11 +6,12 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Final
 
+from tfraft.adapters.network.wire.names import host_of
 from tfraft.adapters.security.secret_files import file_version
 from tfraft.errors import SettingError
 from tfraft.node.reporting.status import SetupProblem
 from tfraft.server.access import Guards
-from tfraft.server.config.addresses import host_of, is_ip_address
+from tfraft.server.config.addresses import is_ip_address
 from tfraft.server.config.settings import SETTINGS, ServeSettings
 from tfraft.server.health.setup_checks import restart_fails
 from tfraft.server.node_storage import StateKind, state_file

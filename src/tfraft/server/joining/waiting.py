@@ -9,13 +9,14 @@ from typing import Final
 from tfraft.adapters.network.access.guard import Guard
 from tfraft.adapters.network.links import Links
 from tfraft.adapters.network.tcp.server import TcpServer
+from tfraft.adapters.network.wire.names import host_of
 from tfraft.core.configuration import ServerId
 from tfraft.core.messages import Message
 from tfraft.core.requests import Answer, AnswerStatus, NodeRequest
 from tfraft.errors import NOT_JOINED, Cause, Unavailable
 from tfraft.node.reporting.status import NodeStatus
 from tfraft.ports import OnAnswer, OnReply
-from tfraft.server.config.addresses import host_of, port_of
+from tfraft.server.config.addresses import port_of
 from tfraft.server.config.settings import ServeSettings
 from tfraft.server.moved_members import MovedMembers
 from tfraft.server.node_host import ReadOnlyAdmin

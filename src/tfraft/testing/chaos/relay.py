@@ -16,8 +16,9 @@ from typing import Final
 
 from tfraft.adapters.network.tcp.frames import GREETING, MAX_HELLO_BYTES, FrameReader, read_hello
 from tfraft.adapters.network.wire.entries import MalformedMessage
+from tfraft.adapters.network.wire.names import host_of
 from tfraft.core.configuration import ServerId
-from tfraft.server.config.addresses import host_of, port_of
+from tfraft.server.config.addresses import port_of
 
 PIECE_BYTES: Final = 65_536
 NOT_A_MEMBER: Final = ""

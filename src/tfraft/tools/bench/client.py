@@ -11,9 +11,10 @@ import hiredis
 
 from tfraft.adapters.network.access.credentials import NO_CREDENTIALS, Credentials
 from tfraft.adapters.network.sockets import connect_socket, handed_to_loop
+from tfraft.adapters.network.wire.names import host_of
 from tfraft.adapters.network.wrong_port import require_answer_without_tls
 from tfraft.errors import Unavailable
-from tfraft.server.config.addresses import host_of, port_of
+from tfraft.server.config.addresses import port_of
 from tfraft.support.record import record
 from tfraft.support.system.futures import result_of_shared
 from tfraft.tools.bench.load_counts import LoadCounts

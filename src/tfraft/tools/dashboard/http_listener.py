@@ -10,9 +10,10 @@ import socket
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
+from tfraft.adapters.network.wire.names import host_of
 from tfraft.clusters.local.ports import LAST_PORT
 from tfraft.errors import AddressUnavailable, SettingError
-from tfraft.server.config.addresses import host_of, port_of
+from tfraft.server.config.addresses import port_of
 from tfraft.support.system.connections import ListeningSocket
 from tfraft.support.system.sockets import is_port_taken
 from tfraft.support.system.threads import in_thread

@@ -6,10 +6,11 @@ from typing import Final
 
 from tfraft.adapters.network.access.credentials import Credentials
 from tfraft.adapters.network.lookups import wait_for_name
+from tfraft.adapters.network.wire.names import host_of
 from tfraft.adapters.network.wrong_port import first_answer
 from tfraft.core.configuration import ServerId
 from tfraft.node.reporting.status import NodeStatus
-from tfraft.server.config.addresses import host_of, is_loopback
+from tfraft.server.config.addresses import is_loopback
 from tfraft.server.health.client_addresses import redis_addresses
 from tfraft.server.health.cluster_status import ClusterStatus
 

@@ -8,7 +8,8 @@ the user has selected a resolver with an environment variable.
 from ipaddress import ip_address
 from typing import Any, Final
 
-from tfraft.adapters.network.lookups import host_in, look_up
+from tfraft.adapters.network.lookups import look_up
+from tfraft.adapters.network.wire.names import host_of
 from tfraft.support.system.own_process import environment_for_others
 
 LOOKUP_INTERVAL_S: Final = 1.0
@@ -18,7 +19,7 @@ LOOKUP_INTERVAL_S: Final = 1.0
 def needs_lookup(address: str) -> bool:
     """Whether `address` has a host name, and the user has chosen no resolver for gRPC."""
     try:
-        ip_address(host_in(address))
+        ip_address(host_of(address))
     except ValueError:
         return "GRPC_DNS_RESOLVER" not in environment_for_others()
     return False
@@ -28,7 +29,7 @@ async def system_target(address: str, knows_cluster: bool = False) -> str:
     """A gRPC target with all IP addresses of `host:port`; empty if the name cannot be resolved."""
     port = address.rpartition(":")[2]
     try:
-        found = await look_up(host_in(address), knows_cluster)
+        found = await look_up(host_of(address), knows_cluster)
     except OSError, ValueError:
         return ""
     # Sorted, because name servers rotate their answers, and each new target replaces a channel.

@@ -5,13 +5,14 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from tfraft.adapters.network.wire.names import host_of
 from tfraft.cli.output.answers import Output, Table, TableRow
 from tfraft.clusters import health
 from tfraft.clusters.cluster import Member, MemberStatuses, NodeState
 from tfraft.clusters.health import SILENT_S, ClusterHealth
 from tfraft.clusters.health_requests import query_while, request_health
 from tfraft.node.reporting.status import NodeStatus, PeerStatus
-from tfraft.server.config.addresses import OFF, host_of, is_loopback, port_of
+from tfraft.server.config.addresses import OFF, is_loopback, port_of
 from tfraft.server.health.cluster_status import (
     cluster_version_of,
     describe_version,
