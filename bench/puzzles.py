@@ -20,7 +20,7 @@ from website.build import SiteFiles
 PATIENCE_MS = 60_000
 MOVES = 60
 TIMED_MOVES = 10
-GAMES = ("story=free_play", "bug=a-change-needs-no-entry-of-the-term", "bug=a-vote-that-comes-twice-counts-twice")
+GAMES = ("example=free_play", "bug=a-change-needs-no-entry-of-the-term", "bug=a-vote-that-comes-twice-counts-twice")
 VERBS = ("deliver", "timeout", "propose", "query")
 """These moves make the servers work most."""
 CLICK = """(line) => new Promise((done) => {

@@ -23,7 +23,7 @@ each_puzzle = pytest.mark.parametrize("bug", PUZZLES)
 
 
 def free(*lines):
-    return after(lines, story="free_play")
+    return after(lines, example="free_play")
 
 
 # --- Winning ---
@@ -83,7 +83,7 @@ def test_outdated_leader_is_explained_and_wins_nothing():
     assert "unaware that s2 has won term 2, which is no harm in itself" in board.servers[0].facts
 
 
-# --- Moves and their story ---
+# --- Moves and their news ---
 
 
 def test_deliver_all_leaves_the_replies_in_transit():
@@ -105,7 +105,7 @@ def test_deliver_all_leaves_the_replies_in_transit():
     ],
 )
 def test_move_is_told(lines, sentence):
-    assert sentence in free(*lines).story
+    assert sentence in free(*lines).news
 
 
 def test_broken_rule_is_told_only_at_its_move():
@@ -189,10 +189,10 @@ def test_scene_of_a_bug_has_the_verdict_of_the_terminal(bug):
 
 
 @pytest.mark.ci
-@pytest.mark.parametrize("story", shipped_scenes())
-def test_shipped_scene_can_be_stepped_through_under_its_own_title(story):
-    board = board_of({"story": story})
+@pytest.mark.parametrize("example", shipped_scenes())
+def test_shipped_scene_can_be_stepped_through_under_its_own_title(example):
+    board = board_of({"example": example})
     while "next" in board.texts:
-        board = board_of({"story": story, "scene": board.texts["next"]})
+        board = board_of({"example": example, "scene": board.texts["next"]})
     assert (board.verdict.kind, PAUSE in board.text) == ("", False)
-    assert board.card.title.lower().split()[0] == story.split("_")[0]
+    assert board.card.title.lower().split()[0] == example.split("_")[0]

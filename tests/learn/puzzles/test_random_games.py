@@ -34,9 +34,9 @@ def seeds(quick, slow):
 
 @pytest.mark.parametrize("seed", seeds(2, 100))
 def test_each_offered_move_is_possible_and_never_blames_the_correct_core(seed):
-    for board in boards_of_a_game(seed, story="free_play"):
+    for board in boards_of_a_game(seed, example="free_play"):
         assert board.verdict.kind == "", board.text
-        assert not any("nothing happens" in sentence for sentence in board.story), board.text
+        assert not any("nothing happens" in sentence for sentence in board.news), board.text
 
 
 @pytest.mark.slow

@@ -210,7 +210,7 @@ def test_each_move_is_told_and_the_instruction_stays(on_page):
             await expect(page.locator("#news")).to_contain_text(sentence)
         await expect(page.get_by_text("Nothing happens unless you click")).to_be_visible()
 
-    on_page("#story=free_play", story)
+    on_page("#example=free_play", story)
 
 
 def test_deliver_all_stops_before_the_replies(on_page):
@@ -219,7 +219,7 @@ def test_deliver_all_stops_before_the_replies(on_page):
         await press(page, "Deliver all")
         await expect(page.get_by_label("Messages to s1").locator(".letter")).to_have_count(2)
 
-    on_page("#story=free_play", story)
+    on_page("#example=free_play", story)
 
 
 def test_broken_rule_makes_room_for_the_next_move(on_page):
@@ -240,11 +240,11 @@ def test_word_of_a_button_leads_to_its_verb_and_lines_have_numbers(on_page):
         )
         await expect(page.locator("#numbers")).to_have_text("1 2")
 
-    on_page("#story=free_play", story)
+    on_page("#example=free_play", story)
 
 
 @pytest.mark.parametrize(
-    ("address", "title"), [("#bug=any-log-is-good", "This link does not open"), ("#story=figure_3_7", "Figure 3.7")]
+    ("address", "title"), [("#bug=any-log-is-good", "This link does not open"), ("#example=figure_3_7", "Figure 3.7")]
 )
 def test_title_says_what_is_shown(on_page, address, title):
     on_page(address, lambda page: expect(page.locator("#card h1")).to_have_text(title))

@@ -34,7 +34,7 @@ Examples:
 \b
 Exit codes:
   0 success    2 wrong arguments    3 no server answers
-  4 a command of a script failed
+  4 a piped command failed
 """
 
 

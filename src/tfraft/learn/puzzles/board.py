@@ -45,7 +45,7 @@ class Board:
     position: str = ""
     intro: str = ""
     caption: str = ""
-    story: list[str] = field(default_factory=list)
+    news: list[str] = field(default_factory=list)
     """What the last move has done."""
     servers: list[ServerRow] = field(default_factory=list)
     moves: list[Move] = field(default_factory=list)
@@ -92,7 +92,7 @@ def _draw(board: Board, played: PlayedScene) -> None:
     board.servers = [server_of(arena, name, has_moves=has_moves) for name in arena.machines]
     board.moves = list(moves_for_all(arena)) if has_moves else []
     board.requests = requests_of(arena)
-    board.story = arena.story()
+    board.news = arena.news()
 
 
 def _texts(game: Game, text: SceneText, played: PlayedScene) -> dict[str, str]:

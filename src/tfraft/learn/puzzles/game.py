@@ -1,4 +1,7 @@
-"""What an address asks for. Its fields are `bug` or `story`, the text of a `scene`, and `show` for our own text."""
+"""What an address asks for: `bug` or `example`, the text of a `scene`, and `show` for our own text.
+
+An *example* is free play, or a scene that comes with tf-raft.
+"""
 
 import re
 from collections.abc import Mapping
@@ -37,7 +40,7 @@ class Card:
 
 @dataclass(frozen=True)
 class Game:
-    """A bug or a story, with the scene that we have for it."""
+    """A bug or an example, with the scene that we have for it."""
 
     card: Card
     ours: SceneText | None = None
@@ -76,15 +79,15 @@ def address_of(**fields: str) -> str:
 
 
 def game_of(fields: Mapping[str, str]) -> Game:
-    """Raises SettingError if there is no such bug or story, or if the source that the bug edits has been changed."""
+    """Raises SettingError if there is no such bug or example, or if the source that the bug edits has been changed."""
     if bug := fields.get("bug", "")[:MAX_NAME]:
         return _game_of_bug(bug.lower().replace("_", "-"))
-    if story := fields.get("story", "")[:MAX_NAME]:
-        return _game_of_story(re.sub(r"[-. ]", "_", story.lower()))
+    if example := fields.get("example", "")[:MAX_NAME]:
+        return _game_of_example(re.sub(r"[-. ]", "_", example.lower()))
     return Game(Card("A scene", NO_BUG))
 
 
-def title_of_story(name: str) -> str:
+def title_of_example(name: str) -> str:
     """`Figure 3.7` for figure_3_7."""
     return re.sub(r"(\d)_(\d)", r"\1.\2", name).replace("_", " ").capitalize()
 
@@ -110,13 +113,13 @@ def _game_of_bug(name: str) -> Game:
 
 
 @cache
-def _game_of_story(name: str) -> Game:
+def _game_of_example(name: str) -> Game:
     if name == FREE_PLAY:
-        return Game(Card(title_of_story(name), f"{NO_BUG} Try to do harm anyway."))
+        return Game(Card(title_of_example(name), f"{NO_BUG} Try to do harm anyway."))
     scenes = shipped_scenes()
     if name not in scenes:
         raise SettingError(f"This page has no scene {name!r}.{_suggestion(name, list(scenes))}")
-    return Game(Card(title_of_story(name), NO_BUG), _text_of(scenes[name]))
+    return Game(Card(title_of_example(name), NO_BUG), _text_of(scenes[name]))
 
 
 def _text_of(path: Path) -> SceneText:

@@ -24,7 +24,7 @@ _ROUTINE: Final = (
     "HandleRequestVoteResponse",
     "HandleAppendEntriesResponse",
 )
-"""The steps that are left out of a long story."""
+"""The steps that are left out if there is much to tell."""
 
 
 class Narrator(TracedArena, StoreArena):
@@ -45,7 +45,7 @@ class Narrator(TracedArena, StoreArena):
         for name in self.running:
             self.trace(name)
 
-    def story(self) -> list[str]:
+    def news(self) -> list[str]:
         """What has happened since then, in at most `MAX_SENTENCES`."""
         if not self._is_telling:
             return []

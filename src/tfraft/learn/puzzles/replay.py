@@ -31,7 +31,7 @@ class PlayedScene:
 
 
 def replay(text: SceneText) -> PlayedScene:
-    """Play a text up to its pause, its first harm or its first error. The arena tells the story of the last move."""
+    """Play a text up to its pause, its first harm or its first error. The arena tells what the last move has done."""
     played = _replay(text, text.end)
     if played.end < text.end:  # Only now is it known which move was the last.
         again = _replay(text, played.end)

@@ -6,7 +6,7 @@
  *   following: string}} Card
  * @typedef {{kind: string, sentence: string, obstacle: string, moral: string}} PageVerdict
  * @typedef {{card: Card, text: string, verdict: PageVerdict, played: string, texts: Record<string, string>,
- *   is_ours: boolean, move: number, position: string, intro: string, caption: string, story: string[],
+ *   is_ours: boolean, move: number, position: string, intro: string, caption: string, news: string[],
  *   servers: ServerRow[], moves: Move[], requests: string[]}} Board
  */
 
@@ -53,14 +53,14 @@ function showCard({ card, intro }) {
 }
 
 /** @param {Board} board */
-function showNews({ caption, story, verdict, card, move, texts }) {
+function showNews({ caption, news, verdict, card, move, texts }) {
   const { kind, sentence, obstacle, moral } = verdict;
   const onwards = make("a", { href: card.following || "#" }, card.following ? "Next puzzle" : "All puzzles");
   const parts = [
     sentence &&
       make("p", { "data-verdict": kind }, make("b", {}, sentence), `${obstacle} ${moral}`, kind === "won" && onwards),
     caption && make("blockquote", {}, caption),
-    story.length > 0 && make("ul", {}, ...story.map((text) => make("li", {}, text))),
+    news.length > 0 && make("ul", {}, ...news.map((text) => make("li", {}, text))),
     !move && !kind && make("p", {}, texts.next ? "Press Next, or make a move of your own." : "Make your first move."),
   ];
   byId("news").replaceChildren(...parts.filter(isElement));

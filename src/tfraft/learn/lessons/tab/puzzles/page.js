@@ -22,7 +22,7 @@ const fields = () => new URLSearchParams(location.hash.slice(1));
 
 /** The address without its scene, such as `bug=…`. */
 function game() {
-  return String(new URLSearchParams([...fields()].filter(([name]) => name === "bug" || name === "story")));
+  return String(new URLSearchParams([...fields()].filter(([name]) => name === "bug" || name === "example")));
 }
 
 /** @param {string} scene */
