@@ -8,6 +8,7 @@ backoff       pauses that grow between attempts
 batch_format  several commands in one log entry, for the store and its clients
 lock_keys     the prefix of the keys of locks, for the store and its clients
 groups        reads the groups of a partition
+sentences     joins names, and shortens texts
 signatures    reads the parameters of a user's function
 user_text     decodes the text of users, and quotes it without secrets
 """

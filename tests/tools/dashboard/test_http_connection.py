@@ -19,8 +19,8 @@ ASK = b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"
 class GreetingServer(PageServer):
     """Answers each request with a greeting."""
 
-    def _app(self) -> PlainTextResponse:
-        return PlainTextResponse("hello")
+    def __init__(self, *arguments):
+        super().__init__(lambda: PlainTextResponse("hello"), *arguments)
 
 
 class RawClient:
@@ -104,8 +104,8 @@ class OneSlotServer(PageServer):
 
     executed = 0
 
-    def _app(self):
-        return large_responses.LargeResponse(asyncio.Semaphore(1), self._execute)
+    def __init__(self, address):
+        super().__init__(lambda: large_responses.LargeResponse(asyncio.Semaphore(1), self._execute), address)
 
     async def _execute(self):
         self.executed += 1
