@@ -5,6 +5,7 @@ from io import StringIO
 
 import pytest
 
+from tests.support.systems import takes_long
 from tfraft.learn.lessons.runs import trace_of_bug
 from tfraft.learn.museum.registry import CHAPTERS, EXHIBITS
 from tfraft.testing.simulator.trace import Trace
@@ -24,6 +25,7 @@ def steps_of_script(name: str) -> list[dict]:
     return [json.loads(line) for line in file.getvalue().splitlines()[1:]]
 
 
+@takes_long
 @pytest.mark.parametrize("name", ELECTIONS.exhibits)
 def test_leader_step_lists_only_votes_that_it_received(name: str) -> None:
     votes = set()

@@ -75,7 +75,7 @@ def test_completion_before_its_invocation_is_refused():
     "text",
     [
         pytest.param("\n{:type :invoke :process 0 :f :write :value DEEP}", id="edn"),
-        pytest.param("\nINFO jepsen.util - 0 :invoke :write DEEP", id="log"),
+        pytest.param("\nINFO jepsen.util - 0 :invoke :write DEEP", id="log", marks=pytest.mark.ci),
         pytest.param('{"history": "tf-raft", "version": 1}\n{"other": DEEP}', id="json"),
     ],
 )

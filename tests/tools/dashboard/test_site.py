@@ -9,6 +9,7 @@ from urllib.parse import unquote, urlsplit
 import pytest
 from playwright.async_api import expect
 
+from tests.support.systems import takes_long
 from tests.tools.dashboard.chromium import browsing, run, take_picture
 from tests.tools.dashboard.test_tab import ANSWER_MS, LIMIT_S, START_MS
 from tfraft.clusters.local.fork import Fork
@@ -190,6 +191,7 @@ def test_servers_of_the_tab_and_of_its_forks_are_named_as_in_the_course():
     asyncio.run(asyncio.wait_for(story(), ANSWER_MS / 1000))
 
 
+@takes_long
 def test_gallery_opens_with_the_bugs_for_learners_which_include_those_of_the_lessons():
     page = gallery(CHAPTERS, dict.fromkeys(EXHIBITS, ""))
     assert re.findall('<article id="(.*?)"', page.partition("</section>")[0]) == list(FIRST_BUGS)
