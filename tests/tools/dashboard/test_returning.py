@@ -91,7 +91,7 @@ def test_button_after_a_failed_step_starts_at_the_first_one(lessons_url):
 
     async def story():
         async with browsing(f"{lessons_url}/#lessons", "failed-step", site=lessons_url) as page:
-            await page.route("**/messages", refuse_faults)
+            await page.route("**/messages?*", refuse_faults)
             await page.goto(f"{lessons_url}/#lesson=9&step=3")
             async with page.expect_event("load", timeout=START_MS):
                 await page.get_by_role("button", name="Start the lesson again").click(timeout=START_MS)
