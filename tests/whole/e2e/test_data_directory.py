@@ -140,8 +140,10 @@ def leader_of(conversation: Conversation) -> str:
 @needs_unix("deletes open files")
 def test_cluster_whose_directory_was_taken_over_says_why_it_fails(environ, tmp_path):
     data = str(tmp_path / "demo")
-    with Conversation("--data", data, "--timeout", "3", environ=environ) as first:
+    # A node that saves while there is no directory fails for that reason. In a manual cluster, none does after the GET.
+    with Conversation("--data", data, "--timeout", "3", "--manual", environ=environ) as first:
         assert first.ask("SET k old") == "OK"
+        assert first.ask("GET k") == "old"
         shutil.rmtree(data)
         run(b"SET k second\n", "--data", data, environ=environ)
         _, errors = first.process.communicate(b"SET k first\n")
